@@ -40,7 +40,7 @@ describe('cluster', () => {
   it('cluster lists the known clusters for an unknown name, or reports that there are none', async () => {
     expect(await command(['cluster', 'cellar'])).toMatchObject({
       code: 64,
-      err: 'No Proxmox cluster called cellar is configured. There is home.\n',
+      err: 'No Proxmox cluster called cellar is configured. Available cluster: home.\n',
     })
     served.daemon.watched = []
     const none = await command(['cluster'])
@@ -62,7 +62,7 @@ describe('guests', () => {
     const { out, code } = await command(['guests', ...options])
     expect(code).toBe(0)
     expect([...out.matchAll(/^qemu\/(\d+)/gm)].map((match) => match[1])).toEqual(expected)
-    if (expected.length === 0) expect(out).toBe('No guest matches.\n')
+    if (expected.length === 0) expect(out).toBe('No matching guests.\n')
   })
 
   it('guests --json prints JSON', async () => {
@@ -86,7 +86,7 @@ describe('history', () => {
     expect(out).toMatch(/^CPU of cluster home \(3 nodes\), weighted by cores\n/)
     expect(out).toContain('█')
     expect(out).toContain('min 25 %, avg 25 %, max 25 %')
-    expect(out.replaceAll(/\n +/g, ' ')).toContain('each point is the average of 1 min (Proxmox timeframe: hour)')
+    expect(out.replaceAll(/\n +/g, ' ')).toContain('each point is the average over 1 min (Proxmox timeframe: hour)')
   })
 
   it('history draws in ASCII on request, or if the locale is not UTF-8', async () => {

@@ -59,7 +59,7 @@ function createDevice({ name, driver, settings }: PowerDeviceConfiguration): Pro
 }
 
 function notComparedMessage({ name }: PowerDeviceConfiguration): string {
-  return `The outlets of ${name} have not been compared with the device yet: run \`config check --devices\`. Kasa and Shelly outlets count from 0.`
+  return `The outlets configured for ${name} have not been checked against the device yet: run \`config check --devices\`. Kasa and Shelly outlets are numbered from 0.`
 }
 
 /**

@@ -40,9 +40,10 @@ export async function loadDriver(name: string): Promise<Result<DriverWithSetup, 
   const drivers = Object.values(REGISTRIES.drivers)
   const driver = drivers.find((each) => each.driver === name)
   if (driver?.setup !== undefined) return { ok: true, driver, setup: await driver.setup() }
-  if (driver !== undefined) return usageError(`A ${name} device is configured by hand: see docs/power-devices.md.`)
+  if (driver !== undefined)
+    return usageError(`The ${name} driver must be configured manually: see docs/power-devices.md.`)
   const known = drivers.filter(({ setup }) => setup !== undefined).map((each) => each.driver)
-  return usageError(`--driver ${name}: one of ${known.join(', ')} is expected.`)
+  return usageError(`--driver ${name}: expected one of ${known.join(', ')}.`)
 }
 
 /** Identifies one device. The secret comes from the driver's environment variable or from a prompt. */
@@ -51,7 +52,7 @@ export async function discoverDevice(
   address: string,
   options: DeviceOptions,
 ): Promise<DeviceDiscoveryResult> {
-  if (/^(?:\w+:\/\/[^/]*|[^/@]*:[^/]*)@/.test(address)) return usageError('The address must not contain a login.')
+  if (/^(?:\w+:\/\/[^/]*|[^/@]*:[^/]*)@/.test(address)) return usageError('The address must not contain credentials.')
   const kind = await loadDriver(options.driver ?? DEFAULT_DRIVER)
   if (!kind.ok) return kind
   const given = parseSettingOverrides(options)
@@ -68,7 +69,7 @@ export async function discoverDevice(
   const found = await (needsSecret && !hasOwnSecret ? askWithSecret() : inspectDevice(kind, target))
   if (found.ok) return found
   if (found.exit === 'unavailable' && options.driver === undefined) {
-    return withHint(found, 'If it is not a Kasa or Tapo device, name its kind with --driver.')
+    return withHint(found, 'If it is not a Kasa or Tapo device, specify its type with --driver.')
   }
   if (found.exit !== 'noPermission' || needsSecret || hasOwnSecret) return found
   return isOnDemand && cli.terminal.canAsk ? askWithSecret() : withHint(found, login.hint)
@@ -88,7 +89,7 @@ function parseSettingOverrides({
     const value = parseYamlValue(text)
     // The error does not quote the argument, because it may be a misplaced secret.
     if (key === undefined || value === undefined)
-      return usageError('--set: KEY=VALUE is expected, with the value in YAML.')
+      return usageError('--set: expected KEY=VALUE, with the value in YAML.')
     overrides[key] = value
   }
   return { ok: true, overrides }
@@ -162,7 +163,7 @@ async function promptForSecret(cli: Cli, login: DeviceSetup['login'], owner: str
   if (process.env[variable]) return undefined
   if (!cli.terminal.canAsk) return usageError(`Cannot prompt for the ${secret} without a terminal: set ${variable}.`)
   const { askSecret } = await import('./ask.ts')
-  const typed = await askSecret(`${secret === 'token' ? 'Token' : 'Password'} of ${owner}`)
+  const typed = await askSecret(`${secret === 'token' ? 'Token' : 'Password'} for ${owner}`)
   if (typed === undefined || typed === '')
     return usageError(`No ${secret} was entered, so the device was not contacted.`)
   process.env[variable] = typed

@@ -20,7 +20,7 @@ export async function discoverNetwork(networks: readonly DiscoveryNetwork[], onl
   const kind = only === undefined ? undefined : await loadDriver(only)
   if (kind?.ok === false) return kind
   if (kind !== undefined && kind.setup.search === undefined) {
-    return { ok: false, exit: 'usage', sentence: `The ${only} driver cannot search the network: give an address.` }
+    return { ok: false, exit: 'usage', sentence: `The ${only} driver cannot search the network: specify an address.` }
   }
   const devices = new Map<string, DiscoveredDevice>()
   const troubles = new Set<string>()

@@ -46,7 +46,7 @@ function handleStreamResponse(
       resolve({
         ok: false,
         exit: 'protocol',
-        sentence: `The watchdog refused the event stream (${incoming.statusCode}).`,
+        sentence: `The watchdog rejected the event stream request (HTTP ${incoming.statusCode}).`,
       })
       outgoing.destroy()
       return

@@ -40,7 +40,7 @@ export async function followNodeWatchdog(cli: Cli, client: Client, followed: Nod
     }
     await pause(POLL_INTERVAL_MS, stop)
   }
-  const sentence = `Stopped following; the watchdog continues the operation. \`proxmox-watchdog node-watchdog status ${node}\` shows its progress.`
+  const sentence = `Stopped following; the watchdog will continue the operation. \`proxmox-watchdog node-watchdog status ${node}\` shows its progress.`
   return fail(cli, { exit: 'interrupted', sentence })
 }
 
@@ -51,5 +51,5 @@ export async function followNodeWatchdog(cli: Cli, client: Client, followed: Nod
 function finalExitStatus(cli: Cli, goal: NodeWatchdogTarget['goal'], reached: 'armed' | 'disarmed' | undefined): Exit {
   const now = reached ?? 'armed'
   if (now === goal) return 'ok'
-  return fail(cli, { exit: 'failed', sentence: `The operation was abandoned: the node’s watchdog is ${now} again.` })
+  return fail(cli, { exit: 'failed', sentence: `The operation was rolled back: the node’s watchdog is ${now} again.` })
 }

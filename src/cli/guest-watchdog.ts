@@ -62,8 +62,8 @@ async function runWatchdogTest(
   const { guest, cluster, name, node, untestable } = status
   if (untestable !== undefined) return fail(cli, { exit: 'no', sentence: `${name} cannot be tested. ${untestable}` })
   terminal.err(
-    `This crashes the kernel of ${guestTitle(name, guest)} on ${node}. Its disks are synced first, but any data that its programs ` +
-      'have not saved is lost, and it is down until its watchdog has reset it and it has booted.',
+    `This will crash the kernel of ${guestTitle(name, guest)} on ${node}. Its disks will be synced first, but unsaved application data ` +
+      'will be lost. The VM will be down until its watchdog resets it and it boots again.',
   )
   if (options.confirm === undefined && !terminal.canAsk) {
     const sentence = `Cannot ask for confirmation without a terminal: pass --confirm ${name} to proceed. Nothing was done.`

@@ -28,7 +28,7 @@ export function leftoversFromStatus(status: Status): Leftovers {
     }
     if (outlet.deviceTimer !== undefined) {
       things.push(
-        `A timer that the watchdog set in outlet ${name} turns it on ${formatTimeUntil(outlet.deviceTimer.inMs)}.`,
+        `The watchdog set a timer that will turn outlet ${name} on ${formatTimeUntil(outlet.deviceTimer.inMs)}.`,
       )
     }
   }
@@ -38,7 +38,7 @@ export function leftoversFromStatus(status: Status): Leftovers {
 /** Lists the outlets left off and the unfinished power operations in the state directory of a stopped watchdog. */
 export function leftoversFromDirectory(directory: string): Leftovers {
   if (!existsSync(stateFile(directory)) && !existsSync(`${directory}/breadcrumbs`)) {
-    const sentence = `No watchdog is running, and there is no saved state in ${directory}: specify the right --state-directory or --config.`
+    const sentence = `No watchdog is running, and there is no saved state in ${directory}: specify the correct --state-directory or --config.`
     return { ok: false, exit: 'unavailable', sentence }
   }
   const { marks, unreadable } = openBreadcrumbFolder(directory).list()
@@ -48,7 +48,7 @@ export function leftoversFromDirectory(directory: string): Leftovers {
   )
   append(
     things,
-    unreadable.map((name) => `The file ${name}, which records an outlet that was turned off, cannot be read.`),
+    unreadable.map((name) => `Could not read ${name}, which records an outlet that was turned off.`),
   )
   if (!existsSync(stateFile(directory))) return { ok: true, things }
   const opened = openOffline(directory)

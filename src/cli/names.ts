@@ -70,7 +70,7 @@ export function noSuchCluster(all: readonly Cluster[], name: string | undefined)
   }
   const sentence =
     name === undefined
-      ? `Several Proxmox clusters are configured: choose one with --cluster. There are ${there}.`
-      : `No Proxmox cluster called ${name} is configured. There ${all.length === 1 ? 'is' : 'are'} ${there}.`
+      ? `Several Proxmox clusters are configured: choose one with --cluster. Available clusters: ${there}.`
+      : `No Proxmox cluster called ${name} is configured. Available ${all.length === 1 ? 'cluster' : 'clusters'}: ${there}.`
   return { ok: false, exit: 'usage', sentence }
 }

@@ -59,8 +59,8 @@ export async function changeNodes(
   const due = changes.filter(({ diff }) => diff.length > 0)
   if (due.length === 0 || options.dryRun === true) return 'ok'
   const dueNames = due.map(({ node }) => node.name)
-  const effect = verb === 'configure' ? '' : ' qmeventd may be restarted; the guests keep running.'
-  const confirmed = await confirm(cli, `This changes ${list(dueNames)}.${effect}`, options.yes === true)
+  const effect = verb === 'configure' ? '' : ' qmeventd may be restarted; the guests will keep running.'
+  const confirmed = await confirm(cli, `This will change ${list(dueNames)}.${effect}`, options.yes === true)
   if (!confirmed.ok) return fail(cli, confirmed)
   for (const [index, { node, apply }] of due.entries()) {
     const applied = await apply()
@@ -103,7 +103,7 @@ export async function showNodes(cli: Cli, names: readonly string[], options: Nod
 
 function selectNodes(cli: Cli, given: readonly string[], all: boolean): NodeSelection {
   if (all ? given.length > 0 : given.length === 0)
-    return { ok: false, exit: 'usage', sentence: 'Either name the nodes or pass --all.' }
+    return { ok: false, exit: 'usage', sentence: 'Specify either node names or --all.' }
   const { stateDirectory } = cli.globals()
   const loaded = configurationOf(cli)
   if (!loaded.ok) return loaded
@@ -119,7 +119,7 @@ function selectNodes(cli: Cli, given: readonly string[], all: boolean): NodeSele
   const hosts = configuration.hosts.map(({ name }) => name)
   const unknown = given.find((name) => findName(hosts, name) === undefined)
   if (unknown !== undefined)
-    return { ok: false, exit: 'usage', sentence: `No host is called ${unknown}. Nodes: ${every.join(', ')}.` }
+    return { ok: false, exit: 'usage', sentence: `Unknown host ${unknown}. Nodes: ${every.join(', ')}.` }
   const names = new Set(all ? every : given.flatMap((name) => findName(hosts, name) ?? []))
   return { ok: true, configuration, nodes: [...names].map((name) => new ManagedNode(configuration, name)) }
 }

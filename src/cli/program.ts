@@ -89,8 +89,8 @@ export function buildProgram(cli: Cli): Command {
   const program = new Command('proxmox-watchdog')
     .description('Keeps a Proxmox VE cluster alive: finds dead hosts, power-cycles them safely, and explains why.')
     .option('--config <file>', 'the configuration file (or PROXMOX_WATCHDOG_CONFIG)')
-    .option('--state-directory <directory>', 'the state directory of the watchdog; overrides the configuration')
-    .option('--lab <number>', 'which lab to use, if several of yours are running', numberArgument(1, 9))
+    .option('--state-directory <directory>', 'the watchdog’s state directory; overrides the configuration')
+    .option('--lab <number>', 'which lab to use, if you are running several', numberArgument(1, 9))
     .version(VERSION, '-V, --version')
     .addHelpText('after', EPILOGUE)
     .showHelpAfterError('(use --help for usage)')
@@ -98,5 +98,5 @@ export function buildProgram(cli: Cli): Command {
     program.commandsGroup(`${title}:`)
     for (const make of commands) program.addCommand(make(cli))
   }
-  return program.helpCommand('help [command]', 'show the help of a command')
+  return program.helpCommand('help [command]', 'show help for a command')
 }

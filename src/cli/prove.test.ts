@@ -37,7 +37,7 @@ const says = (exit: string, words: RegExp) => ({ exit, text: expect.stringMatchi
 test('a recovery test shows its plan or its refusal, and does not begin without confirmation', async () => {
   const { night, verify } = await openCluster()
   const args = 'pve1 --drain --accept-risk --no-wait'
-  expect(await verify('pve1 --drain --yes')).toEqual(says('no', /cannot begin.*never been verified.*--accept-risk/s))
+  expect(await verify('pve1 --drain --yes')).toEqual(says('no', /cannot start.*never been verified.*--accept-risk/s))
   expect(await verify(`${args} --plan --yes`)).toEqual(says('ok', /strip\/0 off for 30 s.*app .*may lose power/s))
   expect(await verify(args)).toEqual(says('usage', /pass --yes/))
   expect(night.sim.durable.updateRuns).toEqual({})
@@ -56,7 +56,7 @@ test.skipIf(missingTerminal)(
         ...'outlets verify pve1 --drain --accept-risk --no-wait --state-directory'.split(' '),
         directory,
       ])
-      await until(() => line.output().includes('Type its name'))
+      await until(() => line.output().includes('Type the host name'))
       line.type(`${answer}\r`)
       expect(await line.ended).toBe(status)
     }

@@ -99,7 +99,7 @@ describe('switching outlets manually', () => {
     daemon.answer = () => ({ ok: false, code: 'protected-outlet', sentence: 'Outlet 4 is protected.' })
     const { code, err } = await start('outlets', 'cycle', 'strip/4', '--yes').ended
     expect(code).toBe(1)
-    expect(err).toContain('It is protected: pass --protected to switch it.')
+    expect(err).toContain('The outlet is protected: pass --protected to switch it.')
     expect(err).toContain('Refused: Outlet 4 is protected.')
   })
 
@@ -152,7 +152,7 @@ describe('switching outlets manually', () => {
     line.child.kill('SIGINT')
     expect(await line.ended).toMatchObject({
       code: 130,
-      err: expect.stringContaining('the watchdog continues the operation'),
+      err: expect.stringContaining('the watchdog will continue the operation'),
     })
   })
 })

@@ -58,7 +58,7 @@ describe.skipIf(reason)('on a terminal', () => {
     strip.credentials = { username: 'me@example.com', password: 'sesame-open' }
     const ports = ['--port', `${strip.httpPort}`, '--legacy-port', `${strip.legacyPort}`]
     const line = onTerminal(['discover', '127.0.0.1', '--username', 'me@example.com', ...ports])
-    await until(() => line.output().includes('Password of me@example.com: '))
+    await until(() => line.output().includes('Password for me@example.com: '))
     line.type('sesame-opeX\u007fn\r')
     expect(await line.ended).toBe(0)
     expect(line.output()).toContain('Plug 1')

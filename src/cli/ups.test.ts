@@ -93,7 +93,7 @@ test('ups status --json prints JSON', async () => {
 })
 
 test('ups history shows the report of a past power failure', async () => {
-  expect((await command('ups', 'history')).out).toBe('No power failure is on record.\n')
+  expect((await command('ups', 'history')).out).toBe('No power failures have been recorded.\n')
   shown(900, true)
   const { out } = await command('ups', 'history')
   expect(out).toContain('The power failure is over after')

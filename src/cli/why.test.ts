@@ -81,7 +81,10 @@ describe('why NODE', () => {
     expect([newest.code, newest.err]).toEqual([0, ''])
     expect(newest.out).toContain('quorum-loss-fence, certain; down for 3 min')
     expect(newest.out).not.toContain('\u001b')
-    expect(await why('home/pve2', '--boot', '-2')).toMatchObject({ code: 1, out: expect.stringContaining('Could be') })
+    expect(await why('home/pve2', '--boot', '-2')).toMatchObject({
+      code: 1,
+      out: expect.stringContaining('\nPossible causes\n'),
+    })
     expect(daemon.asked.at(-1)?.[0]).toBe('home/pve2')
     const json = await why('pve2', '--boot', '-3', '--json')
     expect(json.code).toBe(0)
@@ -144,7 +147,7 @@ describe('why --journal', () => {
     const heard = join(directory, 'netconsole.log')
     writeFileSync(heard, '6,470,1,-;x\r\n2,471,28773688,-;softdog: Initiating system reboot\r\n')
     const { code, out } = await files('recorded-powercut', '--netconsole', heard, 'web')
-    expect([code, out.split('\n')[0]]).toEqual([0, 'web, from the given files'])
+    expect([code, out.split('\n')[0]]).toEqual([0, 'web, from the supplied logs'])
     expect(out).toContain('netconsole  2,471,28773688,-;softdog: Initiating system reboot')
   })
 
@@ -167,7 +170,7 @@ describe('why --journal', () => {
     expect(await run(['why', '--journal', '/nonexistent/prev.txt'])).toEqual({
       code: 1,
       out: '',
-      err: '/nonexistent/prev.txt cannot be read (ENOENT).\n',
+      err: 'Could not read /nonexistent/prev.txt (ENOENT).\n',
     })
     const prose = join(directory, 'prose.txt')
     writeFileSync(prose, 'It rebooted at night.\n')

@@ -182,35 +182,35 @@ describe.skipIf(reason)('the Debian package', () => {
     const [enter, space, pagePassword] = ['\r', ' ', 'a page password']
     const connect = [
       ['Address of one Proxmox node', `127.77.1.105${enter}`],
-      ['certificate of your node', 'y'],
+      ['your node’s certificate', 'y'],
     ] as const
     const cancelled = await converse(SETUP, [
       ...connect,
-      ['Password of root@pam', LAB_ROOT.password + enter],
-      ['Address of a Discord', '\u0003'],
+      ['Password for root@pam', LAB_ROOT.password + enter],
+      ['Discord webhook', '\u0003'],
     ])
     expect(cancelled).toMatchObject({ code: 130, output: expect.stringContaining('The configuration was not changed') })
 
     const { code, output } = await converse(SETUP, [
       ...connect,
-      ['Address of a Discord', webhook + enter],
+      ['Discord webhook', webhook + enter],
       ['Did it arrive', enter],
-      ['Ping address', enter],
+      ['Heartbeat ping URL', enter],
       ['What else', space + enter],
       ['Address of the strip', `127.77.1.205:8080${enter}`],
       ['What kind of device', enter],
       ['TP-Link account', LAB_CREDENTIALS.username + enter],
-      ['Password of', LAB_CREDENTIALS.password + enter],
+      ['Password for', LAB_CREDENTIALS.password + enter],
       ['plugged into', enter],
       ['never be switched', enter],
       ['Choose a password', pagePassword + enter],
       ['Repeat the password', pagePassword + enter],
-      ['Who can reach', enter],
-      ['Write this and start', enter],
+      ['Who should be able to reach', enter],
+      ['Save these changes and start', enter],
     ])
     expect({ code, output }).toMatchObject({
       code: 0,
-      output: expect.stringMatching(/running in dry-run mode.*The page is at.*pve4/s),
+      output: expect.stringMatching(/running in dry-run mode.*The web page is at.*pve4/s),
     })
     for (const secret of [LAB_ROOT.password, webhook, pagePassword])
       expect(cancelled.output + output).not.toContain(secret)

@@ -4,8 +4,8 @@ import { LAB_ADMINISTRATOR, LAB_CERTIFICATE, LAB_ROOT } from '../../src/lab/serv
 import { homeLab } from '../../src/lab/world/index.ts'
 import { CANCEL, ENTER, type Exchange, SetupSite } from './site.ts'
 
-const AS_ROOT: Exchange[] = [['Password of root@pam', LAB_ROOT.password]]
-const WRITE: Exchange = ['Write this', ENTER]
+const AS_ROOT: Exchange[] = [['Password for root@pam', LAB_ROOT.password]]
+const WRITE: Exchange = ['Save these changes', ENTER]
 const tokensOf = (site: SetupSite) => site.access.users.get('watchdog@pve')?.tokens ?? new Map()
 const names = (entries: { name: string }[]) => entries.map(({ name }) => name)
 
@@ -33,12 +33,12 @@ describe('connecting a cluster', () => {
     const login = (password: string): Exchange[] => [
       ['needs an API token', 'other'],
       ['Administrator', LAB_ADMINISTRATOR.name],
-      ['Password of admin@pve', password],
+      ['Password for admin@pve', password],
     ]
     const { exit, output } = await site.setup('proxmox', {}, [
       ...site.trusting(),
-      ['Password of root@pam', 'wrong'],
-      ['Password of root@pam', ENTER],
+      ['Password for root@pam', 'wrong'],
+      ['Password for root@pam', ENTER],
       ...login('wrong'),
       ...login(LAB_ADMINISTRATOR.password),
       ['authenticator app or a recovery key', '000000'],
@@ -47,7 +47,7 @@ describe('connecting a cluster', () => {
       WRITE,
     ])
     expect(exit).toBe('ok')
-    expect(output).toMatch(/rejected the login of admin@pve\. Check the password.*rejected the second factor/s)
+    expect(output).toMatch(/rejected the login for admin@pve\. Check the password.*rejected the second factor/s)
   })
 
   test('a script logs in with a recovery key, and is told the flag if it has none', async () => {
@@ -71,7 +71,7 @@ describe('connecting a cluster', () => {
     const other = await site.setup('proxmox', { ...site.asRoot(), fingerprint: site.fingerprint('pve2') }, [])
     expect(other).toMatchObject({ exit: 'noPermission', output: expect.stringContaining('does not match') })
     const refused = await site.setup('proxmox', { ...site.asRoot(), fingerprint: undefined }, [
-      ['certificate of your node', ENTER],
+      ['your node’s certificate', ENTER],
       ['Address of one Proxmox node', CANCEL],
     ])
     expect(refused.exit).toBe('interrupted')
@@ -85,13 +85,13 @@ describe('connecting a cluster', () => {
     const { exit, output } = await site.setup('proxmox', {}, [
       ['Address of one Proxmox node', `${site.network}.99`],
       ['Address of one Proxmox node', `https://${site.address()}:8006/#v1:0:18`],
-      ['certificate of your node', true],
+      ['your node’s certificate', true],
       ...AS_ROOT,
       WRITE,
     ])
     expect(exit).toBe('ok')
     expect(output).toContain('.99:8006 refused the connection. Check the address')
-    expect(output).toMatch(/pve3: .* It is watched anyway/)
+    expect(output).toMatch(/pve3: .* It will be monitored anyway/)
     expect(site.written().proxmox[0].endpoints[2]).toEqual({
       node: 'pve3',
       url: `https://${site.address('pve3')}:8006`,
@@ -105,7 +105,7 @@ describe('connecting a cluster', () => {
     const { exit } = await site.setup(undefined, {}, [
       ...site.trusting(),
       ...AS_ROOT,
-      ['Discord or Slack', ENTER],
+      ['Discord webhook', ENTER],
       ['Another channel', ENTER],
       ['heartbeat', ENTER],
       ['What else', ENTER],
@@ -175,7 +175,7 @@ describe('connecting a cluster', () => {
 describe('a second run', () => {
   test('after Ctrl-C nothing is configured, and the next run continues with the token without a login', async () => {
     const site = await SetupSite.open()
-    const first = await site.setup('proxmox', {}, [...site.trusting(), ...AS_ROOT, ['Write this', CANCEL]])
+    const first = await site.setup('proxmox', {}, [...site.trusting(), ...AS_ROOT, ['Save these changes', CANCEL]])
     expect(first.exit).toBe('interrupted')
     expect(Object.keys(site.files())).toEqual(['unfinished-setup.json'])
     const second = await site.setup('proxmox', {}, [...site.trusting(), WRITE])
@@ -284,7 +284,7 @@ describe('a second run', () => {
     const before = `# Mine.\nhosts:\n  - { name: first, address: ${site.address()} }   # the old one\n  - { name: pve2, address: 127.0.0.2 }\n`
     writeFileSync(site.file, before, { mode: 0o640 })
     expect((await site.setup('proxmox', site.asRoot())).output).toContain('--match-by-name')
-    await site.setup('proxmox', site.asRoot(), [['host pve2 (127.0.0.2) the node pve2', ENTER]])
+    await site.setup('proxmox', site.asRoot(), [['host pve2 (127.0.0.2) the same machine as node pve2', ENTER]])
     const { hosts } = site.written()
     expect(names(hosts)).toEqual(['first', 'pve2', 'lab-pve2', 'pve3', 'pve4'])
     expect(hosts.slice(0, 3)).toMatchObject([{ cluster: 'lab' }, { address: '127.0.0.2' }, { node: 'pve2' }])
@@ -339,7 +339,7 @@ describe('a second run', () => {
     const site = await SetupSite.open()
     writeFileSync(site.file, 'hosts: [{ name: nas, address: 127.0.0.2 }]\n')
     const edit = () => appendFileSync(site.file, '# meanwhile\n') ?? true
-    const { exit } = await site.setup('proxmox', { ...site.asRoot(), yes: undefined }, [['Write this', edit]])
+    const { exit } = await site.setup('proxmox', { ...site.asRoot(), yes: undefined }, [['Save these changes', edit]])
     expect(exit).toBe('cannotCreate')
     expect(site.text()).toBe('hosts: [{ name: nas, address: 127.0.0.2 }]\n# meanwhile\n')
   })

@@ -76,7 +76,7 @@ export class SetupSite {
   trusting(): Exchange[] {
     return [
       ['Address of one Proxmox node', this.address()],
-      ['certificate of your node', true],
+      ['your node’s certificate', true],
     ]
   }
 

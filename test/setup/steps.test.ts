@@ -12,7 +12,7 @@ import { STRIP_KINDS } from '../../src/lab/servers/switches/kinds.ts'
 import { InProcess } from '../e2e/site/in-process.ts'
 import { CANCEL, ENTER, type Exchange, SetupSite } from './site.ts'
 
-const WRITE: Exchange = ['Write this', ENTER]
+const WRITE: Exchange = ['Save these changes', ENTER]
 
 async function connected(options?: Partial<LabOptions>): Promise<SetupSite> {
   const site = await SetupSite.open(options)
@@ -34,11 +34,11 @@ describe('setup notifications', () => {
     const check = healthchecks.addCheck('01234567-89ab-cdef-0123-456789abcdef', 'watchdog')
     const [webhook, pings] = [(await serve(discord)) + discord.path, `${await serve(healthchecks)}/ping/`]
     const { exit, output } = await site.setup('notifications', {}, [
-      ['Discord or Slack', `${webhook}x`],
-      ['Discord or Slack', `${await serve(ntfy)}/my-topic`],
+      ['Discord webhook', `${webhook}x`],
+      ['Discord webhook', `${await serve(ntfy)}/my-topic`],
       ['Which service', 'ntfy'],
       ['Did it arrive', false],
-      ['Discord or Slack', webhook],
+      ['Discord webhook', webhook],
       ['Did it arrive', true],
       ['heartbeat', pings + check.uuid.replace('0', 'f')],
       ['heartbeat', pings + check.uuid],
@@ -64,7 +64,7 @@ describe('setup power', () => {
     ['Address of the strip', `${site.lab.strip('strip').address}:${site.lab.strip('strip').ports.klap}`],
     ['What kind', 'kasa'],
     ['TP-Link account', LAB_CREDENTIALS.username],
-    ['Password of', LAB_CREDENTIALS.password],
+    ['Password for', LAB_CREDENTIALS.password],
   ]
   const outlets = (site: SetupSite) =>
     site.written().hosts.map((host: { power?: [{ outlet: number }] }) => host.power?.[0]?.outlet)
@@ -194,7 +194,7 @@ describe('setup ups', () => {
       ['when you have run them', ENTER],
       ['cannot grant itself', 'login'],
       ['Administrator', ENTER],
-      ['Password of root@pam', LAB_ROOT.password],
+      ['Password for root@pam', LAB_ROOT.password],
     ])
     expect(exit).toBe('ok')
     expect(output).toContain('Stage secondaries, after 5 min: pve2, pve3 and pve4 shut down.')
@@ -223,10 +223,10 @@ describe('setup page', () => {
       ['Choose a password', 'short'],
       ['Choose a password', 'long enough'],
       ['Repeat', 'long enough'],
-      ['Who can reach', 'network'],
+      ['Who should be able to reach', 'network'],
       WRITE,
     ])
-    expect(output).toMatch(/must have 8 to.*The page will be at http:/s)
+    expect(output).toMatch(/must have 8 to.*The web page will be at http:/s)
     expect(site.written().http).toMatchObject({ listen: '0.0.0.0', read: 'login' })
     expect(listAccounts(join(site.folder, 'state'), 'user')).toMatchObject({
       value: [{ name: 'admin', role: 'operator' }],
@@ -270,7 +270,10 @@ describe('with a running watchdog', () => {
     const discord = new DiscordEmulator()
     const channelFile = site.secret((await serve(discord)) + discord.path)
     const refused = await site.setup('notifications', { channelFile, yes: true })
-    expect(refused).toMatchObject({ exit: 'configuration', output: expect.stringContaining('is back in place') })
+    expect(refused).toMatchObject({
+      exit: 'configuration',
+      output: expect.stringContaining('previous configuration was restored'),
+    })
     expect(site.text()).toBe(before)
     expect(Object.keys(site.files())).not.toContain('discord-url')
   })

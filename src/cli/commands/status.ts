@@ -8,7 +8,7 @@ export function statusCommand(cli: Cli): Command {
   return new Command('status')
     .description('show an overview of hosts, outlets, running operations and recent events')
     .option('-w, --watch', 'refresh every second, until Ctrl-C')
-    .option('--json', 'print JSON; with --watch one line per refresh')
+    .option('--json', 'print JSON; with --watch, one line per refresh')
     .addHelpText(
       'after',
       '\nExamples:\n  proxmox-watchdog status --watch\n  proxmox-watchdog status --json | jq .hosts[].verdict',

@@ -9,7 +9,7 @@ export function uninstallCheckCommand(cli: Cli): Command {
     )
     .addHelpText(
       'after',
-      '\nWithout a running watchdog it reads the stored state and the records of outlets that were turned off.',
+      '\nIf the watchdog is not running, this command checks the saved state and the records of outlets that were turned off.',
     )
     .action(async () => cli.end(await uninstallCheck(cli)))
 }

@@ -7,7 +7,7 @@ const NO_WAIT_OPTION = ['--no-wait', 'return once the request is accepted'] as c
 const YES_OPTION = ['-y, --yes', 'do not ask for confirmation'] as const
 
 const HELP_EPILOGUE = `
-The update runs in the watchdog, so Ctrl-C only stops the output. run and resume exit with 1 if the update stops, is paused or is aborted, and with 75 if the watchdog is unreachable for 30 minutes. For guests, see \`patching\`.
+The update runs in the watchdog, so Ctrl-C only stops the output. \`run\` and \`resume\` exit with 1 if the update stops, is paused or is aborted, and with 75 if the watchdog is unreachable for 30 minutes. For guests, see \`patching\`.
 
 Examples:
   proxmox-watchdog updates plan
@@ -48,8 +48,8 @@ export function updatesCommand(cli: Cli): Command {
   add('resume', 'continue an update that is paused or has stopped, and follow it')
     .option(...NOW_OPTION)
     .option(...NO_WAIT_OPTION)
-  add('abort', 'put the current host back into service and end the update')
-    .option('--force', 'end at once, and list what is left to undo by hand')
+  add('abort', 'put the current host back into service and cancel the update')
+    .option('--force', 'abort immediately and list what must be undone manually')
     .option(...YES_OPTION)
   add('history', 'list recent updates').option('--json', 'print JSON')
   return group

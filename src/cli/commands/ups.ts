@@ -12,8 +12,8 @@ type Options = { readonly json?: boolean }
 const NOTIFY_TIMEOUT_MS = 5_000
 
 const NOTIFY_EPILOGUE = `
-For upsmon.conf: NOTIFYCMD "/usr/bin/proxmox-watchdog ups notify". The message is ignored: each UPS is read
-now instead of at the next poll. Exits with 5 if the watchdog is not running.`
+For upsmon.conf: NOTIFYCMD "/usr/bin/proxmox-watchdog ups notify". The message is ignored, and each UPS is polled
+immediately. Exits with 69 if the watchdog is not running.`
 
 export function upsCommand(cli: Cli): Command {
   const ups = new Command('ups').description('show and control the UPSes and the power failure plan')
@@ -33,7 +33,7 @@ export function upsCommand(cli: Cli): Command {
   addControlCommands(ups, cli)
   ups
     .command('notify')
-    .description('poll each UPS now; use this as the NOTIFYCMD of upsmon')
+    .description('poll each UPS now; use this as NOTIFYCMD in upsmon.conf')
     .argument('[message...]', 'the message from upsmon, which is ignored')
     .addHelpText('after', NOTIFY_EPILOGUE)
     .action(async () => cli.end(await triggerUpsPoll(cli)))
@@ -41,7 +41,7 @@ export function upsCommand(cli: Cli): Command {
 }
 
 const PLAN_EPILOGUE = `
-Simulates a power failure with the code that handles a real one and the measured times; nothing is contacted or
+Simulates a power failure using the real shutdown logic and measured timings. Nothing is contacted or
 changed. Exits with 1 if the plan has a serious risk, or a host would lose power while running.
 
 Examples:
@@ -60,7 +60,7 @@ function addAssumptionOptions(command: Command): Command {
 
 function addPlanCommand(ups: Command, cli: Cli): void {
   addAssumptionOptions(ups.command('plan'))
-    .description('show what would happen if mains failed now, or how the current power failure continues')
+    .description('show what would happen if mains power failed now, or what happens next in the current power failure')
     .argument('[file]', 'a file written by `state export`; - for standard input')
     .addHelpText('after', PLAN_EPILOGUE)
     .action(async (file: string | undefined, options: PlanOptions) => {
@@ -70,7 +70,7 @@ function addPlanCommand(ups: Command, cli: Cli): void {
 }
 
 const POSTPONE_EPILOGUE = `
-This delays only a stage that begins after a time on battery, and only as far as the battery allows. A low battery
+Only shutdown stages triggered by time on battery can be delayed, and only while the battery allows. A low battery
 or a forced shutdown still shuts everything down at once. Exits with 1 if nothing can be postponed.
 
 Example:
@@ -79,7 +79,7 @@ Example:
 function addPostponeCommand(ups: Command, cli: Cli): void {
   ups
     .command('postpone')
-    .description('delay the next stage of the current power failure')
+    .description('delay the next shutdown stage in the current power failure')
     .argument('<duration>', 'how long to delay it, such as 15m')
     .addHelpText('after', POSTPONE_EPILOGUE)
     .action(async (text: string) => {
@@ -90,7 +90,7 @@ function addPostponeCommand(ups: Command, cli: Cli): void {
 
 function addRehearseCommand(ups: Command, cli: Cli): void {
   addAssumptionOptions(ups.command('rehearse'))
-    .description('check that each UPS, API, shell and outlet is ready for the plan, without changing anything')
+    .description('check that each UPS, API, shell and outlet is ready for a power failure, without changing anything')
     .addHelpText('after', '\nExits with 1 if a check fails.')
     .action(async (options: PlanOptions) => {
       const { rehearsePowerFailure } = await import('../ups/plan.ts')
@@ -101,7 +101,7 @@ function addRehearseCommand(ups: Command, cli: Cli): void {
 function addTestCommand(ups: Command, cli: Cli): void {
   ups
     .command('test')
-    .description('run the battery test of a UPS')
+    .description('run a UPS battery test')
     .argument('[ups]', 'which UPS, if there are several')
     .option('--deep', 'run a deep test, which lasts until the battery is low')
     .option('--stop', 'stop a running test')

@@ -8,7 +8,7 @@ type Options = { readonly json?: boolean }
 const TIMEOUT_MS = 60_000
 
 const EPILOGUE = `
-Nothing is changed. The prediction cannot know whether a host boots when its power returns: outlets verify proves that.
+Nothing is changed. To test whether a host boots when its power returns, which cannot be predicted, use \`outlets verify\`.
 
 Examples:
   proxmox-watchdog what-if
@@ -17,7 +17,7 @@ Examples:
 export function whatIfCommand(cli: Cli): Command {
   return new Command('what-if')
     .description('predict what would happen to the cluster and its guests if a host failed now')
-    .argument('[host]', 'without a host: one line for each, the worst first')
+    .argument('[host]', 'the host to simulate (default: a summary of every host, worst first)')
     .option('--json', 'print JSON')
     .addHelpText('after', EPILOGUE)
     .action(async (host: string | undefined, options: Options) => cli.end(await predict(cli, host, options)))

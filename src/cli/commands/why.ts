@@ -34,7 +34,7 @@ export function whyCommand(cli: Cli): Command {
       parseBootOption,
       -1,
     )
-    .option('--journal <file>', 'work offline from the journal of the boot that ended; - for standard input')
+    .option('--journal <file>', 'analyze a saved journal from before the reboot, offline; - for standard input')
     .option('--current <file>', 'with --journal: the journal of the next boot')
     .option('--netconsole <file>', 'with --journal: kernel messages received by netconsole')
     .option('--json', 'print JSON')
@@ -45,7 +45,7 @@ export function whyCommand(cli: Cli): Command {
 function parseBootOption(text: string): number {
   const value = Number(text)
   if (/^-\d{1,2}$/.test(text) && value >= -50 && value <= -1) return value
-  throw new InvalidArgumentError('A number from -1 (the newest) down to -50 is expected.')
+  throw new InvalidArgumentError('Expected a number from -1 (the latest reboot) to -50.')
 }
 
 async function explainReboot(cli: Cli, node: string | undefined, options: Options): Promise<Exit> {
@@ -73,7 +73,7 @@ async function explainFromWatchdog(cli: Cli, given: string, { boot, json }: Opti
   const reply = all.ok && !all.value.reboots.some((each) => each.boot === boot) ? await call({ boot }) : all
   if (!reply.ok) return fail(cli, reply)
   const reboot = reply.value.reboots.find((each) => each.boot === boot)
-  if (reboot === undefined) return fail(cli, { exit: 'no', sentence: `No such reboot of ${node} is known.` })
+  if (reboot === undefined) return fail(cli, { exit: 'no', sentence: `No such reboot was recorded for ${node}.` })
   if (json === true) {
     const { reboots: _, ...about } = reply.value
     cli.terminal.out(JSON.stringify({ ...about, ...reboot }, null, 2))

@@ -59,17 +59,15 @@ export async function analyzeRebootFiles(
     also: netconsole === undefined ? {} : { netconsole: netconsole.lines },
   })
   if (next === undefined && verdict.confidence !== 'certain' && isLiveJournal(previous, now)) {
-    const sentence = `${displayFileName(files.journal)} contains no reboot: its only boot is still running, and its last line is less than a minute old. Export more of the journal (-S), or the boot before (journalctl -b -1).`
+    const sentence = `${displayFileName(files.journal)} contains no reboot: its only boot is still running, and its last line is less than a minute old. Export more of the journal (-S), or the previous boot (journalctl -b -1).`
     return { ok: false, sentence }
   }
   const more: string[] = []
   if (ofKernel && verdict.confidence !== 'certain') {
-    more.push('messages from outside the kernel: systemd logs a clean shutdown (journalctl -b -1)')
+    more.push('non-kernel messages, which would show whether systemd shut down cleanly (journalctl -b -1)')
   }
   if (next === undefined && verdict.cause === 'abrupt-undetermined') {
-    more.push(
-      'a later boot in the file: without one it is unknown whether this one has ended (journalctl --list-boots)',
-    )
+    more.push('a later boot in the file, to confirm that this boot has ended (journalctl --list-boots)')
   }
   return { ok: true, node: name, verdict: { ...verdict, missing: [...more, ...verdict.missing] } }
 }
@@ -170,9 +168,9 @@ function parseBoot(texts: readonly string[]): { readonly lines: readonly Journal
     return { lines, why: `lines in an unknown format, such as “${truncateForMessage(unread)}”` }
   }
   if (isTruncatedByPager(lines)) {
-    return { lines, why: 'lines that a pager cut off at the right edge (--no-pager keeps them whole)' }
+    return { lines, why: 'lines that a pager cut off at the right edge (use --no-pager)' }
   }
-  if (backwards > 2) return { lines, why: 'the newest line first (journalctl -r)' }
+  if (backwards > 2) return { lines, why: 'lines in reverse order (journalctl -r)' }
   return { lines }
 }
 
@@ -186,7 +184,7 @@ function isTruncatedByPager(lines: readonly JournalLine[]): boolean {
   return new Set(widest.map(({ message }) => message)).size > 2
 }
 
-const OUT_OF_ORDER_MESSAGE = 'an older part after a newer one: put the oldest file first (cat syslog.1 syslog)'
+const OUT_OF_ORDER_MESSAGE = 'logs that are out of order: put the oldest file first (cat syslog.1 syslog)'
 /**
  * The largest backward correction of the system clock that is expected after a boot. If the timestamps in a journal go
  * back further than this, the journal is considered out of order.
@@ -228,6 +226,6 @@ async function forEachLine(file: string, take: (line: string) => void): Promise<
   } catch (error) {
     if (error instanceof BinaryFileError) return { ok: false, sentence: `${displayFileName(file)} ${error.message}` }
     const code = (error as NodeJS.ErrnoException).code ?? 'unknown'
-    return { ok: false, sentence: `${displayFileName(file)} cannot be read (${code}).` }
+    return { ok: false, sentence: `Could not read ${displayFileName(file)} (${code}).` }
   }
 }

@@ -66,7 +66,7 @@ export async function followSwitchRequest(cli: Cli, client: Client, followed: Tr
   view.clear()
   return fail(cli, {
     exit: 'interrupted',
-    sentence: `Stopped following; the watchdog continues the operation. \`proxmox-watchdog status\` shows its progress.`,
+    sentence: `Stopped following; the watchdog will continue the operation. \`proxmox-watchdog status\` shows its progress.`,
   })
 }
 

@@ -80,7 +80,7 @@ async function parseSwitchDurations(wanted: SwitchAction, options: SwitchOptions
   const wrong = (sentence: string) => ({ ok: false as const, exit: 'usage' as const, sentence })
   if (wanted === 'off') {
     if ((options.for === undefined) === (options.untilReleased !== true)) {
-      return wrong('Specify how long it stays off: either --for 2h or --until-released.')
+      return wrong('Specify how long the power should stay off: either --for 2h or --until-released.')
     }
     if (options.for === undefined) return { ok: true, value: { untilMs: 'release' } }
     const lasting = await durationOf('--for', options.for)
@@ -132,8 +132,8 @@ function describeSwitch(status: Status, subject: SwitchTarget, wanted: SwitchAct
   if (subject.outlets.some((outlet) => outlet.protected)) {
     lines.push(
       times.protected === true
-        ? 'It is protected, but will be switched anyway.'
-        : 'It is protected: pass --protected to switch it.',
+        ? 'The outlet is protected, but will be switched anyway.'
+        : 'The outlet is protected: pass --protected to switch it.',
     )
   }
   return [...lines, switchSentence(wanted, times, '`outlets on`')].join('\n')

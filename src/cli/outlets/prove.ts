@@ -43,13 +43,15 @@ export async function proveHost(cli: Cli, name: string, flags: ProveOptions): Pr
   const { ok, code, sentence } = reply.value
   if (!ok) return fail(cli, { exit: 'no', sentence: `Refused: ${sentence}` })
   if (code === 'not-stored') return fail(cli, { exit: 'state', sentence })
-  cli.terminal.out(`${sentence} It continues if you close this terminal; \`proxmox-watchdog updates abort\` ends it.`)
+  cli.terminal.out(
+    `${sentence} It will continue if you close this terminal. To cancel it, run \`proxmox-watchdog updates abort\`.`,
+  )
   return flags.wait === false ? 'ok' : followUpdate(cli, client, before.value.events.at(-1)?.id ?? 0)
 }
 
 function usageMistake({ drain, byLoad, acceptRisk, protected: isProtected }: ProveOptions): string | undefined {
-  if (!drain && !byLoad) return '--accept-risk, --plan and --no-wait need --drain or --by-load. Nothing was done.'
-  if (byLoad && acceptRisk) return '--by-load cuts nothing, so --accept-risk does not apply to it.'
+  if (!drain && !byLoad) return '--accept-risk, --plan and --no-wait require --drain or --by-load. Nothing was done.'
+  if (byLoad && acceptRisk) return '--accept-risk does not apply to --by-load, which does not cut power.'
   return isProtected ? '--protected cannot be combined with --drain or --by-load.' : undefined
 }
 
@@ -59,11 +61,11 @@ function usageMistake({ drain, byLoad, acceptRisk, protected: isProtected }: Pro
  */
 async function askToBegin(cli: Cli, { kind, host }: ProofPlanResponse, yes: boolean): ReturnType<typeof confirm> {
   if (kind === 'load-test') return confirm(cli, 'No outlet will be switched.', yes)
-  const warning = `The power of ${sanitizeLine(host)} will be cut.`
+  const warning = `Power to ${sanitizeLine(host)} will be cut.`
   if (yes || !cli.terminal.canAsk) return confirm(cli, warning, yes)
   const { askLine } = await import('../ask.ts')
-  if ((await askLine(`${warning} Type its name to continue:`)) === host) return { ok: true }
-  return { ok: false, exit: 'no', sentence: `That is not ${host}. Nothing was done.` }
+  if ((await askLine(`${warning} Type the host name to continue:`)) === host) return { ok: true }
+  return { ok: false, exit: 'no', sentence: `The name does not match ${host}. Nothing was done.` }
 }
 
 export function renderProofPlan(plan: ProofPlanResponse, { paint, columns }: Canvas): string {
@@ -72,11 +74,11 @@ export function renderProofPlan(plan: ProofPlanResponse, { paint, columns }: Can
   const title = sanitizeLine(`${kind.replace('-', ' ')} of ${host}`)
   if (objections.length > 0) {
     const reasons = objections.map(({ sentence }) => line(`- ${sentence}`))
-    return [paint('red', `The ${title} cannot begin now:`), ...reasons].join('\n')
+    return [paint('red', `The ${title} cannot start now:`), ...reasons].join('\n')
   }
   const sections = [
     [
-      paint('bold', `The ${title} takes about ${formatEstimate(takesMs)}:`),
+      paint('bold', `The ${title} will take about ${formatEstimate(takesMs)}:`),
       ...steps.map((step, index) => line(`${index + 1}. ${step}`)),
     ],
     guests.map(({ sentence, way }) => line(sentence, way === 'shut-down' ? 'yellow' : undefined)),

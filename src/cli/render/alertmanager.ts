@@ -66,7 +66,7 @@ function describeRoutes(ways: readonly AlertDestination[]): string {
   return ways
     .map(({ receiver, tellsSomebody, everyMs }) => {
       if (receiver === '') return 'nobody'
-      const remark = tellsSomebody ? `repeated every ${durationText(everyMs)}` : 'which notifies nobody'
+      const remark = tellsSomebody ? `repeated every ${durationText(everyMs)}` : 'sends no notifications'
       return `${sanitizeLine(receiver)} (${remark})`
     })
     .join(' and to ')

@@ -66,7 +66,7 @@ export function renderAlert(report: AlertReport, canvas: Canvas): string {
     headerLines(report, canvas),
     titledSection('Labels', keyValueLines(Object.entries(alert.labels)), canvas),
     titledSection('Annotations', keyValueLines(others), canvas),
-    titledSection('Further fields', extra === undefined ? [] : [sanitizeLine(JSON.stringify(extra))], canvas),
+    titledSection('Other fields', extra === undefined ? [] : [sanitizeLine(JSON.stringify(extra))], canvas),
     titledSection('Timeline', timelineLines(timeline, canvas), canvas),
     titledSection('Messages', deliveries.length === 0 ? [] : messagesTable(deliveries, inside), canvas),
   ]

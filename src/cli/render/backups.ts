@@ -71,9 +71,7 @@ export function renderBackups({ guests, jobs, checks }: Backups & { checks: Chec
   const unlisted = ofClusters.filter(({ name }) => name === 'backup-duration')
   const ofServers = checks.filter(({ sourceKind, name }) => sourceKind !== 'cluster' && name !== 'blind-spots')
   const parts = [
-    guests.length > 0
-      ? table(GUEST_COLUMNS, guestRows, canvas)
-      : ofClusters.slice(0, 1).map(() => 'No guests are known.'),
+    guests.length > 0 ? table(GUEST_COLUMNS, guestRows, canvas) : ofClusters.slice(0, 1).map(() => 'No guests found.'),
     jobs.length > 0 ? table(JOB_COLUMNS, jobRows, canvas) : [],
     warnings([...unlisted.flatMap(findingsOf), ...ofClusters.flatMap(blindSpotsOf)], canvas),
     ...ofServers.map((check) => serverSection(check, canvas)),
@@ -106,7 +104,7 @@ function serverSection(check: CheckResult, canvas: Canvas): string[] {
   const notes = warnings([...findingsOf(check), ...blindSpotsOf(check)], canvas)
   return [
     canvas.paint('bold', sanitizeLine(`${title} on ${source}`)),
-    ...(rows.length > 0 ? table(columns, cells, canvas) : notes.length > 0 ? [] : ['They have not been read yet.']),
+    ...(rows.length > 0 ? table(columns, cells, canvas) : notes.length > 0 ? [] : ['No data yet.']),
     ...notes,
   ]
 }

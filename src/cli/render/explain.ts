@@ -51,7 +51,7 @@ export function renderExplanation(report: HostReport, canvas: Canvas, allGuards 
 function hostHeading({ host }: HostReport, { paint, columns }: Canvas): string {
   const since = host.since === undefined ? '' : ` for ${durationText(host.since.agoMs)}`
   const verdict = paint(VERDICT_STYLE[host.verdict], host.verdict)
-  const next = host.next === undefined ? 'Nothing is known yet.' : appendDeadline(host.next.sentence, host.next.due)
+  const next = host.next === undefined ? 'No information yet.' : appendDeadline(host.next.sentence, host.next.due)
   return [
     wrap(
       `${paint('bold', host.name)} ${since === '' ? 'is' : 'has been'} ${verdict}${since} (${host.address}, cluster ${host.cluster}).`,

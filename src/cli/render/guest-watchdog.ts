@@ -7,10 +7,10 @@ import type { Canvas } from '../text/canvas.ts'
 import { sanitizeLine } from '../text/paint.ts'
 
 const HEADLINES = {
-  fed: ['green', 'its watchdog is fed'],
-  unfed: ['red', 'nothing feeds its watchdog'],
+  fed: ['green', 'watchdog is being fed'],
+  unfed: ['red', 'watchdog is not being fed'],
   paused: ['red', 'paused by its watchdog'],
-  unknown: ['yellow', 'unknown whether its watchdog is fed'],
+  unknown: ['yellow', 'watchdog status unknown'],
   pending: ['yellow', 'restart the VM to activate its watchdog'],
   'not-running': ['yellow', 'not running'],
   none: ['yellow', 'no watchdog'],
@@ -59,5 +59,5 @@ export function renderSetupInstructions(
   const chosen = asked ?? system
   const where = chosen === undefined ? 'Linux with systemd; see --os for others' : chosen
   const byAgent = inside === undefined || inside.module === 'missing' ? '' : `\nOr run: ${enable} --inside\n`
-  return `\nTo set up the guest (${where}), run this in it as an administrator:\n\n${guestSetupScript(chosen)}\n${byAgent}`
+  return `\nTo set up the guest (${where}), run this inside it as an administrator:\n\n${guestSetupScript(chosen)}\n${byAgent}`
 }

@@ -94,7 +94,7 @@ export function renderGuests(
         ? [paint('bold', sanitizeLine(`Cluster ${cluster}`))]
         : []
       : [wrap(`${paint('bold', sanitizeLine(`Cluster ${cluster}`))}: ${guestsLine(brief, paint)}`, columns, '  '), '']),
-    ...(guests.length === 0 ? ['No guest matches.'] : guestsTable(guests, canvas)),
+    ...(guests.length === 0 ? ['No matching guests.'] : guestsTable(guests, canvas)),
   ])
   return parts.map((lines) => lines.join('\n')).join('\n\n')
 }

@@ -60,8 +60,8 @@ export function shortTime(iso: string): string {
 
 function describeResolution({ resolutionS, cf, timeframe }: History): string {
   if (resolutionS === null) return 'fewer than two data points'
-  const what = cf === 'MAX' ? 'the highest value' : 'the average'
-  return `each point is ${what} of ${durationText(resolutionS * 1000)} (Proxmox timeframe: ${timeframe})`
+  const what = cf === 'MAX' ? 'the maximum' : 'the average'
+  return `each point is ${what} over ${durationText(resolutionS * 1000)} (Proxmox timeframe: ${timeframe})`
 }
 
 function statisticsLine(history: History, line: HistoryLine, { atMs, paint }: HistoryCanvas): string {

@@ -16,7 +16,7 @@ export function renderImages({ images, skipped, unread }: ImageReport, isAll: bo
   const listed = (label: string, style: Style, some: readonly CheckedImage[]) =>
     some.flatMap((each) =>
       entry(label, style, each.image, [
-        each.why ?? (each.updatesUnknown && `Updates are unknown. ${each.updatesUnknown}`),
+        each.why ?? (each.updatesUnknown && `Could not check for updates. ${each.updatesUnknown}`),
         ...updateDetails(each),
         ...each.places,
       ]),
@@ -42,7 +42,7 @@ export function renderImages({ images, skipped, unread }: ImageReport, isAll: bo
       ? 'No image references to check.'
       : `${count(images.length, 'image')}: ${exists.length} found, ${missing.length} missing, ${unknown.length} unknown.`,
     outdated.length > 0 && `${count(outdated.length, 'has', 'have')} an update.`,
-    unclear.length > 0 && `Updates are unknown for ${unclear.length}.`,
+    unclear.length > 0 && `Could not check ${count(unclear.length, 'image')} for updates.`,
     unread.length > 0 && `${count(unread.length, 'source')} could not be read.`,
     skipped.length > 0 && `${skipped.length} skipped${isAll ? '' : ' (see --all)'}.`,
   ]

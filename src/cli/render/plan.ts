@@ -12,10 +12,10 @@ export function renderPlan(plan: Plan, canvas: Canvas): string {
   const { paint } = canvas
   const time = localTime(new Date(plan.at.wallMs).toISOString())
   const healthy = plan.hosts.filter(isHealthy).map(({ host }) => host)
-  const lines = [paint('bold', `Situation at ${time}, mode ${plan.mode}`), '']
+  const lines = [paint('bold', `State at ${time}, mode ${plan.mode}`), '']
   for (const host of plan.hosts) if (!isHealthy(host)) lines.push(...hostLines(host, canvas))
   if (healthy.length > 0) lines.push(labelledLine(paint('green', 'healthy'), 'healthy  ', healthy.join(', '), canvas))
-  lines.push('', paint('bold', 'The next step'))
+  lines.push('', paint('bold', 'Next step'))
   if (plan.tells.length === 0 && plan.does.length === 0) lines.push('  No events and no actions.')
   for (const { severity, sentence } of plan.tells) lines.push(indentedLine('event', `${severity}: ${sentence}`, canvas))
   for (const sentence of plan.does) lines.push(indentedLine('action', `${sentence}.`, canvas))

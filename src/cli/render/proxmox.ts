@@ -12,14 +12,14 @@ import { sanitizeLine } from '../text/paint.ts'
  */
 export function renderProxmoxCheck(check: ClusterCheck, canvas: Canvas): string {
   const { paint, columns } = canvas
-  const word = check.ok ? paint('green', 'ok') : paint('red', 'something is missing')
+  const word = check.ok ? paint('green', 'ok') : paint('red', 'problems found')
   const lines = [`${paint('bold', `Cluster ${sanitizeLine(check.cluster)}`)}: ${word}`]
   for (const endpoint of check.endpoints) lines.push(...endpointLines(endpoint, canvas))
-  if (check.endpoints.length === 0) lines.push('  No endpoint is configured, so it cannot be checked.')
-  if (check.features.length > 0) lines.push('', '  Permissions of the API token:')
+  if (check.endpoints.length === 0) lines.push('  No endpoint is configured, so the cluster cannot be checked.')
+  if (check.features.length > 0) lines.push('', '  API token permissions:')
   for (const feature of check.features) lines.push(...featureLines(feature, canvas))
   if (check.mend.length > 0) {
-    lines.push('', wrap('  To fix it, run the output of this command as root on a node of the cluster:', columns, '  '))
+    lines.push('', wrap('  To fix this, run the output of this command as root on a cluster node:', columns, '  '))
     for (const command of check.mend) lines.push(`    ${sanitizeLine(command)}`)
   }
   return lines.join('\n')
@@ -29,7 +29,7 @@ export function renderBackupServerCheck(check: BackupServerAccess, { paint, colu
   const { server, ok, reachable, trouble, mend } = check
   const good = reachable ? paint('green', 'ok') : paint('yellow', 'not checked, because it seems to be off')
   return [
-    `${paint('bold', `Backup Server ${sanitizeLine(server)}`)}: ${ok ? good : paint('red', 'cannot be read completely')}`,
+    `${paint('bold', `Backup Server ${sanitizeLine(server)}`)}: ${ok ? good : paint('red', 'not fully accessible')}`,
     ...trouble.map((sentence) => wrap(`  ${sanitizeLine(sentence)}`, columns, '  ')),
     // The commands are not wrapped, so that they can be copied.
     ...(mend === undefined ? [] : [`  ${sanitizeLine(mend)}`]),
@@ -38,7 +38,7 @@ export function renderBackupServerCheck(check: BackupServerAccess, { paint, colu
 
 function endpointLines(endpoint: EndpointCheck, { paint, columns }: Canvas): string[] {
   const { ok, asked, trouble } = endpoint
-  const mark = !asked ? paint('yellow', 'not asked') : ok ? paint('green', 'ok') : paint('red', endpoint.code ?? 'no')
+  const mark = !asked ? paint('yellow', 'not checked') : ok ? paint('green', 'ok') : paint('red', endpoint.code ?? 'no')
   const facts = endpointDetails(endpoint)
   return [
     wrap(

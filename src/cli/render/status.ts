@@ -47,7 +47,7 @@ export function renderStatus(status: Status, canvas: Canvas): string {
     titledSection('Other outlets', unmappedOutletLines(status, paint), canvas),
   ].filter((lines) => lines.length > 0)
   const taken = sections.reduce((sum, lines) => sum + lines.join('\n').split('\n').length + 1, 0)
-  const events = titledSection('Last events', recentEventLines(status, canvas, taken), canvas)
+  const events = titledSection('Recent events', recentEventLines(status, canvas, taken), canvas)
   return [...sections, events]
     .filter((lines) => lines.length > 0)
     .map((lines) => lines.join('\n'))
@@ -114,7 +114,7 @@ function problemsOfOlderVersion({ troubles, hosts }: Status): ShownProblem[] {
 /** Renders the health of the watchdog itself and of alert delivery. */
 function watchdogLines(status: Status, { paint, columns }: Canvas): string[] {
   const { round, health, version, started, mode } = status
-  const turn = round.started === undefined ? 'no round yet' : `last round ${durationText(round.started.agoMs)} ago`
+  const turn = round.started === undefined ? 'no checks yet' : `last check ${durationText(round.started.agoMs)} ago`
   const state = health.live
     ? health.ready
       ? paint('green', 'healthy')

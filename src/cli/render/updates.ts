@@ -22,7 +22,7 @@ import { table, wrap } from '../text/table.ts'
 const STYLES = { ok: 'green', unknown: 'dim', warning: 'yellow', critical: 'red' } as const
 const NO_RUNS_MESSAGE = 'No update has run yet. `proxmox-watchdog updates plan` shows what one would do.'
 const RESUME_OR_ABORT_HINT =
-  'Continue with `proxmox-watchdog updates resume`, or end it with `proxmox-watchdog updates abort`.'
+  'Continue with `proxmox-watchdog updates resume`, or cancel it with `proxmox-watchdog updates abort`.'
 const MAX_LISTED_PACKAGES = 8
 
 export function renderUpdates({ schedule, run }: Updates, canvas: Canvas): string {
@@ -82,7 +82,7 @@ export function renderUpdatePlan(plan: UpdatePlan, allPackages: boolean, { paint
   const line = (text: string, style?: Style) => paint(style, wrap(`  ${sanitizeLine(text)}`, columns, '    '))
   const against = (objections: UpdatePlan['objections']) =>
     objections.map(({ sentence, lasting }) =>
-      line(`${lasting === true ? 'Stops the run' : 'Delays the run'}: ${sentence}`, 'red'),
+      line(`${lasting === true ? 'Blocks the update' : 'Delays the update'}: ${sentence}`, 'red'),
     )
   const verdict = planVerdict(plan)
   const hosts = plan.hosts.flatMap((host) => [

@@ -63,7 +63,7 @@ function outageLines(outage: UpsOutage, canvas: Canvas): string[] {
 
 /** Renders the reports of past power failures, newest first. */
 export function renderUpsHistory({ ended }: UpsStatusResponse, { paint, columns }: Canvas): string {
-  if (ended.length === 0) return 'No power failure is on record.'
+  if (ended.length === 0) return 'No power failures have been recorded.'
   return ended
     .map(
       ({ started, report }) =>

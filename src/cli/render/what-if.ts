@@ -29,5 +29,5 @@ export function renderWhatIfList(hosts: readonly WhatIf[], { paint, columns }: C
     return paint(STYLES[severity], wrap(text, columns, ' '.repeat(width + 4)))
   })
   const hint = paint('dim', `Details: proxmox-watchdog what-if ${sanitizeLine(worst.host)}`)
-  return [paint('bold', 'If one host fails now, the worst first'), ...rows, '', hint].join('\n')
+  return [paint('bold', 'If one host fails now (worst first)'), ...rows, '', hint].join('\n')
 }

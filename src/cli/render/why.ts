@@ -35,7 +35,7 @@ export function renderRebootExplanation(
 /** Renders the cause of a reboot that was determined from log files. The time of the reboot is unknown in this case. */
 export function renderVerdict(node: string, verdict: RebootVerdictReport, canvas: Canvas): string {
   const parts = [
-    `${canvas.paint('bold', sanitizeLine(node))}, from the given files`,
+    `${canvas.paint('bold', sanitizeLine(node))}, from the supplied logs`,
     ...verdictSections(verdict, canvas),
   ]
   return wrapLines(parts.join('\n\n'), canvas.columns)
@@ -51,7 +51,7 @@ function verdictSections(verdict: RebootVerdictReport, { paint, columns }: Canva
       [`  ${paint(styleForCause(cause), cause)}${confidenceSuffix(verdict)}${downtimeSuffix(verdict)}`, line(sentence)],
     ],
     ['Evidence', evidenceLines(verdict).map((text) => wrap(`  ${text}`, columns, '      '))],
-    ['Could be', describeAlternativeCauses(verdict).map(line)],
+    ['Possible causes', describeAlternativeCauses(verdict).map(line)],
     ['Missing', missing.map((each) => line(each))],
     ['To do', [line(advice.text), line(`docs/reboots.md#${advice.about}`)]],
   ]
@@ -87,5 +87,5 @@ function earlierRebootsSection(reboots: readonly Reboot[], canvas: Canvas): stri
   const lines = table(columns, rows, { ...canvas, columns: canvas.columns === 0 ? 0 : canvas.columns - 2 }).map(
     (text) => `  ${text}`,
   )
-  return [[canvas.paint('bold', 'Earlier'), ...lines].join('\n')]
+  return [[canvas.paint('bold', 'Earlier reboots'), ...lines].join('\n')]
 }

@@ -21,11 +21,11 @@ export async function setUpAct(session: Session): Promise<{ readonly isProven: b
     return words === undefined ? command : session.command(words)
   }
   const lines = gaps.map(({ sentence, command }) => `${sentence}\n    ${typed(command)}`)
-  if (gaps.length > 0) dialogue.say('warning', ['Not proven or protected yet:', ...lines].join('\n'))
+  if (gaps.length > 0) dialogue.say('warning', ['Not yet verified or protected:', ...lines].join('\n'))
   else dialogue.say('good', 'Every outlet is verified, and you will be notified.')
-  if (session.configuration().mode === 'act') dialogue.say('plain', 'The watchdog is already in mode act.')
+  if (session.configuration().mode === 'act') dialogue.say('plain', 'The watchdog is already in act mode.')
   else
-    dialogue.say('plain', 'In mode act, the watchdog power-cycles dead hosts and shuts hosts down in a power failure.')
+    dialogue.say('plain', 'In act mode, the watchdog power-cycles dead hosts and shuts hosts down in a power failure.')
   draft.set(['mode'], 'act')
   return { isProven: gaps.length === 0 }
 }

@@ -144,7 +144,7 @@ async function matchHosts(session: Session, cluster: ConnectedCluster, found: Re
     // Different sites often use the same node name, such as pve1. Confusing them would cut power to the wrong machine.
     const isDoubtful =
       host !== undefined && host.node === undefined && isIP(host.address) !== 0 && !addresses.includes(host.address)
-    const question = `Is the configured host ${hostName} (${host?.address}) the node ${name} (${node?.ip})?`
+    const question = `Is the configured host ${hostName} (${host?.address}) the same machine as node ${name} (${node?.ip})?`
     const isSame =
       !isDoubtful ||
       (session.options.matchByName ?? (await session.dialogue.confirm(question, false, { option: 'matchByName' })))
@@ -233,18 +233,18 @@ function reportEndpoint(
   if (endpoint === undefined) {
     dialogue.say(
       'warning',
-      `${name} was left out, because the cluster does not know its address. When it is online, ${again}.`,
+      `${name} was skipped because the cluster does not know its address. When it is online, ${again}.`,
     )
   } else if (endpoint.trouble !== undefined) {
     dialogue.say(
       'warning',
-      `${name}: ${endpoint.trouble} It is watched anyway, and counts as down until it responds.${online ? elsewhere : ''}`,
+      `${name}: ${endpoint.trouble} It will be monitored anyway, and will count as down until it responds.${online ? elsewhere : ''}`,
     )
   } else if (typeof endpoint.trust === 'object') {
-    const why = 'Its certificate is pinned, because no known authority vouches for it at this address.'
+    const why = 'Its certificate was pinned because no trusted CA can verify it for this address.'
     dialogue.say('warning', `${name} responds at ${endpoint.url}. ${why} After the certificate is renewed, ${again}.`)
   } else {
-    const signer = endpoint.trust === 'ca' ? 'the cluster’s CA' : 'a public authority'
+    const signer = endpoint.trust === 'ca' ? 'the cluster’s CA' : 'a public CA'
     dialogue.say('good', `${name} responds at ${endpoint.url}, verified by ${signer}.`)
   }
 }
@@ -258,8 +258,8 @@ async function offerRemoval(
 ): Promise<void> {
   const { dialogue, draft, options } = session
   const gone = `${node} is no longer in cluster ${cluster}.`
-  if (!(options.removeNodes ?? (await dialogue.confirm(`${gone} Stop watching it?`, false, { unattended: false })))) {
-    if (!dialogue.canAsk) dialogue.say('warning', `${gone} --remove-nodes removes it.`)
+  if (!(options.removeNodes ?? (await dialogue.confirm(`${gone} Stop monitoring it?`, false, { unattended: false })))) {
+    if (!dialogue.canAsk) dialogue.say('warning', `${gone} Pass --remove-nodes to remove it.`)
     return
   }
   const candidates = session.configuration().hosts.filter((host) => host.cluster === cluster && !current.has(host.name))

@@ -149,14 +149,14 @@ export class Dialogue {
     if (unattended !== undefined) return unattended
     const question = message.replace(/ \([^()]*\)$/, '')
     const remedy = option === undefined ? 'Run setup in a terminal.' : `Answer it with ${flagOf(option)}.`
-    throw new SetupStopped('usage', `There is no terminal to ask "${question}". ${remedy}`)
+    throw new SetupStopped('usage', `Cannot ask "${question}" without a terminal. ${remedy}`)
   }
 
   #among<Value extends string>(choices: readonly Choice<Value>[], given: string, option?: keyof SetupOptions): Value {
     const choice = choices.find(({ value }) => value === given)
     if (choice !== undefined) return choice.value
     const expected = choices.map(({ value }) => value).join(', ')
-    throw new SetupStopped('usage', `${option && flagOf(option)} ${given}: one of ${expected} is expected.`)
+    throw new SetupStopped('usage', `${option && flagOf(option)} ${given}: expected one of ${expected}.`)
   }
 
   #readSecret(flag: string, file: string): string {
@@ -171,11 +171,11 @@ export class Dialogue {
       const { code } = error as NodeJS.ErrnoException
       throw new SetupStopped(
         'usage',
-        `The file of ${flag} cannot be read (${code}). Give the path of a file that holds the secret.`,
+        `Could not read the file passed to ${flag} (${code}). Specify a file that contains the secret.`,
       )
     }
     const secret = text.replace(/^\uFEFF|[\r\n]+$/g, '')
-    if (secret === '') throw new SetupStopped('usage', `The file of ${flag} is empty.`)
+    if (secret === '') throw new SetupStopped('usage', `The file passed to ${flag} is empty.`)
     return secret
   }
 }

@@ -45,11 +45,12 @@ export async function finish(session: Session, ending: Ending): Promise<Exit> {
   // A service may have been stopped on purpose, so starting it needs consent even if nothing is written.
   const starts = installation.kind === 'service' && options.start !== false && !wasRunning
   if (isChanged || session.login !== undefined) showChanges(session, ending.before)
-  else dialogue.say('plain', 'The configuration stays as it is.')
+  else dialogue.say('plain', 'The configuration is unchanged.')
   if (isChanged || session.login !== undefined || starts) {
-    const start = `start the watchdog in mode ${session.configuration().mode}`
+    const start = `start the watchdog in ${session.configuration().mode} mode`
     const question =
-      ending.question ?? (!starts ? 'Write this?' : isChanged ? `Write this and ${start}?` : `Do you want to ${start}?`)
+      ending.question ??
+      (!starts ? 'Save these changes?' : isChanged ? `Save these changes and ${start}?` : `Do you want to ${start}?`)
     if (!(await dialogue.confirm(question, ending.isRecommended, { option: 'yes' })))
       throw new SetupStopped('no', 'Nothing was written.')
   }
@@ -64,14 +65,14 @@ export async function finish(session: Session, ending: Ending): Promise<Exit> {
 
   const configuration = session.configuration()
   if (isChanged && configuration.pair !== undefined) {
-    dialogue.say('warning', 'The other instances of the pair need the same changes and secrets.')
+    dialogue.say('warning', 'Apply the same changes and secrets to the other watchdog instances.')
   }
   const next = [...session.nextCommands].map(([words, purpose]) => `${session.command(words)}\n    ${purpose}`)
   if (next.length > 0) dialogue.say('plain', ['Next:', ...next].join('\n'))
   dialogue.say(
     'end',
     ending.showsPage
-      ? `Done. The page ${written.isRunning ? 'is' : 'will be'} at ${pageAddress(configuration)}`
+      ? `Done. The web page ${written.isRunning ? 'is' : 'will be'} at ${pageAddress(configuration)}`
       : 'Done.',
   )
   const hasNewUps = JSON.stringify(configuration.ups?.policy) !== JSON.stringify(ending.before.ups?.policy)
@@ -84,10 +85,7 @@ function showChanges(session: Session, before: Configuration): void {
   const text = session.draft.text()
   const lines = changedLines(installation.original ?? '', text)
   if (lines.length > 0) {
-    dialogue.say(
-      'plain',
-      `${installation.original === undefined ? 'The new file' : 'Changes to'} ${installation.file}:`,
-    )
+    dialogue.say('plain', `${installation.original === undefined ? 'New file' : 'Changes to'} ${installation.file}:`)
     dialogue.say(
       'copy',
       (installation.original === undefined ? text.trimEnd() : lines.join('\n')).replaceAll(/^(?=.)/gm, '    '),
@@ -97,9 +95,9 @@ function showChanges(session: Session, before: Configuration): void {
     ...(installation.filesUsedBy(text).length === 0
       ? []
       : [
-          `The secrets go to ${installation.secretsDirectory}, which only ${installation.owner ? 'root and the service' : 'you'} can read.`,
+          `Secrets will be stored in ${installation.secretsDirectory}, which only ${installation.owner ? 'root and the service' : 'you'} can read.`,
         ]),
-    ...(login === undefined ? [] : [`${login.name} can log in to the page with the new password.`]),
+    ...(login === undefined ? [] : [`${login.name} will be able to log in to the web page with the new password.`]),
   ]
   if (more.length > 0) dialogue.say('plain', more.join('\n'))
   const machine = session.surroundings.machine
@@ -124,7 +122,7 @@ async function write(
   if (text !== undefined) {
     dialogue.say(
       'good',
-      `Wrote ${installation.file}.${backup === undefined ? '' : ` The previous version is ${backup}.`}`,
+      `Wrote ${installation.file}.${backup === undefined ? '' : ` The previous version was saved as ${backup}.`}`,
     )
   }
   const isNeeded = options.start !== false && (text !== undefined || !wasRunning)
@@ -132,7 +130,7 @@ async function write(
   if (!applied.ok && backup !== undefined) {
     installation.restore(backup)
     await recover(session, wasRunning)
-    dialogue.say('error', `${applied.sentence} The previous configuration is back in place.`)
+    dialogue.say('error', `${applied.sentence} The previous configuration was restored.`)
     return { exit: 'configuration' }
   }
   const hasLogin = await createLogin(session)

@@ -19,14 +19,14 @@ export async function setUpNotifications(session: Session): Promise<void> {
   const { dialogue } = session
   const { channels, heartbeats } = session.configuration().alerting
   const names = [...channels, ...heartbeats].map(({ name }) => name)
-  if (names.length > 0) dialogue.say('plain', `Already set up: ${list(names)}. What you enter now is added.`)
+  if (names.length > 0) dialogue.say('plain', `Already set up: ${list(names)}. Anything you enter now will be added.`)
   // A script that wants no channel at all must skip this step explicitly.
   const isOptional = channels.length > 0 || dialogue.has('heartbeatFile')
   await session.attempt(() => addChannel(session, isOptional))
   if (dialogue.canAsk && !dialogue.has('heartbeatFile')) {
     dialogue.say(
       'plain',
-      'If the watchdog loses power or its network, only an outside service that misses its heartbeat can tell you. Healthchecks.io has a free plan, and Uptime Kuma works too.',
+      'If the watchdog loses power or its network connection, only an external heartbeat monitor can alert you. Healthchecks.io has a free plan, and Uptime Kuma works too.',
     )
   }
   await session.attempt(() => addHeartbeat(session))
@@ -34,7 +34,7 @@ export async function setUpNotifications(session: Session): Promise<void> {
 
 async function addChannel(session: Session, isOptional: boolean): Promise<Attempt> {
   const { dialogue } = session
-  const message = 'Address of a Discord or Slack webhook, or of an ntfy topic (Enter for other channels)'
+  const message = 'Discord webhook, Slack webhook or ntfy topic URL (Enter for other channels)'
   const pasted = await dialogue.secret(message, { option: 'channelFile', unattended: isOptional ? '' : undefined })
   const address = pasted.trim() || (dialogue.canAsk ? await askForOtherChannel(dialogue) : '')
   if (address === '') return { ok: true }
@@ -81,19 +81,19 @@ export async function askForOtherChannel(dialogue: Dialogue): Promise<string> {
     case 'none':
       return ''
     case 'telegram':
-      return `telegram://${await secret('Token of the bot, from @BotFather')}@telegram?chats=${await encoded('ID of the chat')}`
+      return `telegram://${await secret('Bot token from @BotFather')}@telegram?chats=${await encoded('Chat ID')}`
     case 'pushover':
-      return `pushover://shoutrrr:${await secret('API token of the application')}@${await secret('Your user key')}`
+      return `pushover://shoutrrr:${await secret('Application API token')}@${await secret('Your user key')}`
     case 'gotify': {
-      const server = await dialogue.text('Address of the server, such as https://gotify.example.org')
-      const token = await secret('Token of the application')
+      const server = await dialogue.text('Server URL, such as https://gotify.example.org')
+      const token = await secret('Application token')
       return `gotify://${server.replace(/^https?:\/\/|\/$/g, '')}/${token}${server.startsWith('http://') ? '?disabletls=yes' : ''}`
     }
     case 'email': {
       const server = await dialogue.text('Mail server and port, such as smtp.example.org:587')
-      const user = await encoded('User name (Enter if it needs no login)')
+      const user = await encoded('User name (Enter if no login is required)')
       const login = user === '' ? '' : `${user}:${encodeURIComponent(await dialogue.secret('Password'))}@`
-      const [from, to] = [await encoded('Address of the sender'), await encoded('Your address')]
+      const [from, to] = [await encoded('Sender address'), await encoded('Recipient address')]
       return `${server.endsWith(':465') ? 'smtps' : 'smtp'}://${login}${server}/?from=${from}&to=${to}`
     }
   }
@@ -105,10 +105,10 @@ type Entry = Readonly<Record<string, unknown>>
 async function describeChannel(session: Session, typed: string): Promise<Attempt<{ name: string; entry: Entry }>> {
   const address = /^[\w.-]+(?::\d+)?\//.test(typed) ? `https://${typed}` : typed
   const url = URL.parse(address)
-  if (url === null) return failed('That is not an address. It should begin with https://.')
+  if (url === null) return failed('That is not a valid URL. It should begin with https://.')
   if (!/^https?:$/.test(url.protocol)) {
     const [found, problem] = [driverOfUrl(new InMemorySecret(address)), channelUrlProblem(new InMemorySecret(address))]
-    if (!found.ok || problem !== undefined) return failed(`That cannot be used: ${problem}.`)
+    if (!found.ok || problem !== undefined) return failed(`That URL cannot be used: ${problem}.`)
     const name = found.driver.type
     return { ok: true, name, entry: { type: 'url', url: session.secretFile(`${name}-url`, address) } }
   }
@@ -120,8 +120,8 @@ async function describeChannel(session: Session, typed: string): Promise<Attempt
       [
         { value: 'ntfy', label: 'ntfy' },
         { value: 'discord', label: 'Discord' },
-        { value: 'slack', label: 'Slack, or one that accepts its webhooks' },
-        { value: 'webhook', label: 'A webhook of my own', hint: 'it gets JSON' },
+        { value: 'slack', label: 'Slack or a Slack-compatible service' },
+        { value: 'webhook', label: 'A custom webhook', hint: 'receives JSON' },
       ],
       { option: 'channelType' },
     ))
@@ -159,12 +159,12 @@ export function guessHeartbeatType({ hostname, pathname }: URL): 'healthchecks' 
 
 async function addHeartbeat(session: Session): Promise<Attempt> {
   const { dialogue } = session
-  const message = 'Ping address of the heartbeat (Enter to skip)'
+  const message = 'Heartbeat ping URL (Enter to skip)'
   const address = (await dialogue.secret(message, { option: 'heartbeatFile', unattended: '' })).trim()
   if (address === '') return { ok: true }
   const url = URL.parse(address)
   if (url === null || !/^https?:$/.test(url.protocol))
-    return failed('That is not an address. It should begin with https://.')
+    return failed('That is not a valid URL. It should begin with https://.')
   const type = guessHeartbeatType(url)
   const entry = { type, url: session.secretFile('heartbeat-url', address) }
   const name = addEntry(session, 'heartbeats', type === 'url' ? 'heartbeat' : type, entry)

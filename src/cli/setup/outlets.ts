@@ -95,11 +95,10 @@ async function askForMapping(
   if (!dialogue.canAsk) {
     throw new SetupStopped(
       'usage',
-      'There is no terminal to ask which outlet powers which host. Answer it with --outlet HOST=OUTLET.',
+      'Cannot ask which outlet powers which host without a terminal. Specify them with --outlet HOST=OUTLET.',
     )
   }
-  if (hasProposal && (await dialogue.confirm('Is each host plugged into the outlet that is shown?', true)))
-    return proposed
+  if (hasProposal && (await dialogue.confirm('Is each host plugged into the outlet shown?', true))) return proposed
   const hostsByOutlet = new Map<string, string>()
   for (const name of names) {
     const free = proposed.filter(({ outlet }) => !hostsByOutlet.has(outlet))
@@ -131,8 +130,11 @@ function outletsFromOption({ dialogue }: Session, { identity }: FoundDevice, hos
   for (const { name, outlet } of given ?? []) {
     const isShared = given?.some((other) => other.outlet === outlet && other.name !== name)
     if (hosts.includes(name) && ids.includes(outlet) && !isShared) continue
-    const expected = `one of the hosts ${hosts.join(', ')}, and an outlet of its own among ${ids.join(', ')}`
-    throw new SetupStopped('usage', `--outlet ${name}=${outlet}: HOST=OUTLET is expected, with ${expected}.`)
+    const expected = `HOST is one of ${hosts.join(', ')} and OUTLET is one of ${ids.join(', ')}`
+    throw new SetupStopped(
+      'usage',
+      `--outlet ${name}=${outlet}: expected HOST=OUTLET, where ${expected}. Hosts cannot share an outlet.`,
+    )
   }
   return given
 }
@@ -174,8 +176,8 @@ function writeDevice(
 
 const ROLES = [
   { value: 'supply', label: 'It feeds a second power supply', hint: 'both are switched together' },
-  { value: 'fallback', label: 'It is the fallback', hint: 'used if the first cannot be switched' },
-  { value: 'replace', label: 'It replaces the first' },
+  { value: 'fallback', label: 'It is the fallback', hint: 'used if the existing device cannot be switched' },
+  { value: 'replace', label: 'It replaces the existing device' },
 ] as const
 
 async function addOutlet(session: Session, host: string, device: string, outlet: string): Promise<void> {

@@ -23,26 +23,31 @@ export async function setUpPage(session: Session): Promise<void> {
   const { http, stateDirectory } = session.configuration()
   const listed = existsSync(stateDirectory) ? listAccounts(stateDirectory, 'user') : undefined
   const users = listed?.ok ? listed.value.map(({ name }) => name) : []
-  if (users.length > 0) dialogue.say('plain', `These logins exist: ${list(users)}.`)
+  if (users.length > 0) dialogue.say('plain', `Existing logins: ${list(users)}.`)
   await session.attempt(() => askForLogin(session, users))
 
   const hasLogin = session.login !== undefined || users.length > 0 || (http.proxy ?? http.openId) !== undefined
   const given = isIP(options.listen ?? '') === 0 ? undefined : dialogue.take('listen')
   const current = isLoopback(http.listen) ? 'local' : 'network'
   const choices = [
-    { value: 'network', label: 'Every machine on my network', hint: 'with the login' },
+    { value: 'network', label: 'Every machine on my network', hint: 'login required' },
     { value: 'local', label: 'Only this machine' },
   ] as const
   const initial = session.installation.original === undefined ? 'network' : current
   const question = { option: 'listen', initial, unattended: current } as const
   const who =
     given ??
-    (hasLogin || dialogue.has('listen') ? await dialogue.select('Who can reach the page?', choices, question) : current)
+    (hasLogin || dialogue.has('listen')
+      ? await dialogue.select('Who should be able to reach the web page?', choices, question)
+      : current)
   const listen = who === current ? http.listen : who === 'local' ? LOOPBACK : who === 'network' ? ANY_ADDRESS : who
   if (listen !== http.listen) draft.set(['http', 'listen'], listen)
   if (current === 'local' && !isLoopback(listen)) {
     if (!hasLogin)
-      throw new SetupStopped('usage', 'Nobody could log in to the page. Create a login with --page-password-file.')
+      throw new SetupStopped(
+        'usage',
+        'The web page has no logins, so nobody would be able to log in. Create one with --page-password-file.',
+      )
     // Require a login for reading. Otherwise, opening the port would expose the cluster's state to anyone through the
     // API.
     if (draft.get(['http', 'read']) === undefined) {
@@ -59,8 +64,7 @@ async function askForLogin(session: Session, users: readonly string[]): Promise<
   const isOptional = users.length > 0 || dialogue.has('listen')
   const asksName = users.length > 0 && !isScripted && dialogue.canAsk
   const name =
-    options.pageUser ??
-    (asksName ? await dialogue.text('Name of a login to add or change (Enter for none)') : DEFAULT_USER)
+    options.pageUser ?? (asksName ? await dialogue.text('Login name to add or change (Enter for none)') : DEFAULT_USER)
   if (name === '') return { ok: true }
   const message = `Choose a password for the login ${name} (Enter to skip)`
   const password = await dialogue.secret(message, {
@@ -70,7 +74,8 @@ async function askForLogin(session: Session, users: readonly string[]): Promise<
   if (password === '') return { ok: true }
   const problem = accountProblem(name, password)
   if (problem !== undefined) return failed(problem.sentence)
-  if (!isScripted && (await dialogue.secret('Repeat the password')) !== password) return failed('The passwords differ.')
+  if (!isScripted && (await dialogue.secret('Repeat the password')) !== password)
+    return failed('The passwords do not match.')
   session.login = { name, password }
   return { ok: true }
 }

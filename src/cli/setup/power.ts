@@ -11,7 +11,7 @@ const DRIVER_LABELS: Readonly<Record<string, string>> = {
   shelly: 'Shelly',
   tasmota: 'Tasmota',
   'home-assistant': 'A switch in Home Assistant',
-  nut: 'The outlets of a UPS or PDU in NUT',
+  nut: 'UPS or PDU outlets managed by NUT',
   redfish: 'A BMC with Redfish (iDRAC, iLO, Supermicro)',
   ipmi: 'A BMC with IPMI',
   fence: 'A PDU with a fence agent',
@@ -31,12 +31,12 @@ export async function setUpPower(session: Session): Promise<void> {
   if (mapped === 0) return
   dialogue.say(
     'warning',
-    'Set the firmware (BIOS or UEFI) of each host to power on after AC loss. Otherwise it stays off when its outlet is turned back on.',
+    'Set the firmware (BIOS or UEFI) of each host to power on after AC loss. Otherwise the host will stay off when its outlet is turned back on.',
   )
   if (session.configuration().mode === 'act') {
     dialogue.say(
       'warning',
-      'The watchdog is in mode act, so it will use these outlets as soon as you write the changes.',
+      'The watchdog is in act mode, so it will use these outlets as soon as you save the changes.',
     )
   }
 }
@@ -76,7 +76,7 @@ async function chooseDevice(session: Session): Promise<Attempt<{ target?: Target
       : await dialogue.select('What kind of device is it?', drivers, { option: 'driver' })
   if (driver === 'home-assistant' && typed.includes('://')) return { ok: true, target: { address: typed, driver } }
   const address = parseAddress(typed)
-  if (address === undefined) return failed('That is not an address. Enter one such as 192.168.1.205.')
+  if (address === undefined) return failed('That is not a valid address. Example: 192.168.1.205.')
   return { ok: true, target: { address: address.host, port: address.port, driver } }
 }
 
@@ -89,7 +89,7 @@ async function searchForDevice({ dialogue, surroundings }: Session): Promise<Tar
   }
   const devices = all.filter(({ unusable }) => unusable === undefined)
   if (devices.length === 0) {
-    dialogue.say('warning', 'No device was found. Some do not announce themselves.')
+    dialogue.say('warning', 'No device was found. Some devices cannot be discovered automatically.')
     return undefined
   }
   const listed = devices.map(({ address, model, alias }, index) => ({
@@ -127,7 +127,7 @@ async function readDevice(session: Session, { address, driver, port }: Target): 
   const account = driver === 'kasa' ? 'E-mail address of your TP-Link account' : 'User name on the device'
   const username =
     login.needed === 'with-username' ? await dialogue.text(account, { option: 'username' }) : dialogue.take('username')
-  const message = `${login.secret === 'token' ? 'Access token' : 'Password'} of ${username || address}`
+  const message = `${login.secret === 'token' ? 'Access token' : 'Password'} for ${username || address}`
   const secret = await dialogue.secret(message, { option: 'devicePasswordFile', unattended: exported })
   if (secret === '') return failed(`No ${login.secret} was entered.`)
   const file = session.secretFile(`${name}-${login.secret}`, secret)

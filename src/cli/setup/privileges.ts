@@ -31,7 +31,7 @@ export async function grantAsAdministrator(
   if (plan.overridden.length > 0 && options.revokePrivileges !== true) {
     const loss = `The watchdog’s roles would replace ${list(plan.overridden)} for ${id} or its user.`
     if (!(await dialogue.confirm(`${loss} Continue?`, false, { option: 'revokePrivileges' }))) {
-      return failed(`No privileges were changed. Give the watchdog a user of its own with --token-id.`, 'no')
+      return failed(`No privileges were changed. Give the watchdog a dedicated user with --token-id.`, 'no')
     }
   }
   const sent = await sendAll(admin.call, plan.grants)
@@ -75,7 +75,7 @@ async function settleCluster(session: Session, cluster: ConfiguredCluster): Prom
     const remedy = `Run \`${session.command('setup proxmox')}\` when it is back.`
     dialogue.say(
       'warning',
-      `Cluster ${settings.cluster} does not respond, so the privileges of ${id} were not checked. ${remedy}`,
+      `Cluster ${settings.cluster} is not responding, so the privileges of ${id} were not checked. ${remedy}`,
     )
     return undefined
   }
@@ -89,7 +89,7 @@ async function settleCluster(session: Session, cluster: ConfiguredCluster): Prom
   )
   const admin = session.administrators.get(settings.cluster)
   if (admin === undefined || plan === undefined || plan.surplus.length === 0) return undefined
-  const surplus = `No feature of this watchdog needs ${list(plan.surplus)}, but another watchdog with the same roles may.`
+  const surplus = `This watchdog does not need ${list(plan.surplus)}, but another watchdog that uses the same roles might.`
   if (
     !(options.revokePrivileges ?? (await dialogue.confirm(`${surplus} Revoke them?`, false, { unattended: false })))
   ) {
@@ -136,7 +136,7 @@ async function grant(session: Session, holder: Holder): Promise<Attempt<{ plan?:
       'warning',
       `${id} still lacks ${list(still)}. Look for an entry that overrides its roles under Datacenter > Permissions.`,
     )
-  } else if (missing.length > 0) dialogue.say('good', `Granted ${id} ${list(missing)}.`)
+  } else if (missing.length > 0) dialogue.say('good', `Granted ${list(missing)} to ${id}.`)
   return granted
 }
 
@@ -186,9 +186,9 @@ async function chooseWayToGrant({ dialogue, options }: Session, lack: string) {
     )
   }
   dialogue.say('plain', lack)
-  return dialogue.select('A token cannot grant itself privileges. How should it get them?', [
+  return dialogue.select('A token cannot grant itself privileges. How do you want to grant them?', [
     { value: 'login', label: 'Log in once as an administrator' },
-    { value: 'commands', label: 'Show the commands, to run on a node' },
+    { value: 'commands', label: 'Show the commands to run on a node' },
     { value: 'later', label: 'Later' },
   ])
 }

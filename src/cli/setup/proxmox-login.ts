@@ -24,15 +24,14 @@ export async function confirmNode(session: Session): Promise<Attempt<ConfirmedNo
   })
   if (typed === '') throw new StepSkipped()
   const address = parseAddress(typed)
-  if (address === undefined)
-    return failed('That is not an address. Enter one such as 192.168.1.105 or pve1.example.org.')
+  if (address === undefined) return failed('That is not a valid address. Examples: 192.168.1.105 or pve1.example.org.')
   return confirmCertificate(session, urlOf(address))
 }
 
 async function confirmCertificate({ dialogue }: Session, url: string): Promise<Attempt<ConfirmedNode>> {
   const found = await fetchCertificate(url)
   if (!found.ok) {
-    const remedy = 'Check the address, and that the Proxmox web interface opens there from this machine.'
+    const remedy = 'Check the address, and make sure that this machine can reach the Proxmox web interface.'
     return failed(`${found.sentence} ${remedy}`, 'unavailable')
   }
   const fingerprint = found.certificate.fingerprint256
@@ -40,19 +39,19 @@ async function confirmCertificate({ dialogue }: Session, url: string): Promise<A
   const expected = dialogue.take('fingerprint')
   if (expected !== undefined) {
     if (isSameFingerprint(expected, fingerprint)) return confirmed
-    const sentence = `The certificate of ${url} does not match --fingerprint, so nothing was sent to it. Its fingerprint is ${fingerprint}.`
+    const sentence = `The certificate of ${url} does not match --fingerprint, so nothing was sent to the node. The actual fingerprint is ${fingerprint}.`
     throw new SetupStopped('noPermission', sentence)
   }
   if (found.isTrusted) {
-    dialogue.say('good', `A public authority has signed the certificate of ${url}.`)
+    dialogue.say('good', `The certificate of ${url} is signed by a public CA.`)
     return confirmed
   }
   if (!dialogue.canAsk) {
-    const sentence = `The certificate of ${url} is not trusted yet, so nothing was sent to it. Compare its fingerprint with the one in Proxmox, and pass it with --fingerprint ${fingerprint}`
+    const sentence = `The certificate of ${url} is not trusted yet, so nothing was sent to the node. Compare the fingerprint with the one in Proxmox, and pass it with --fingerprint ${fingerprint}`
     throw new SetupStopped('usage', sentence)
   }
   dialogue.say('plain', describeCertificate(found.certificate))
-  if (await dialogue.confirm('Is this the certificate of your node?', false)) return confirmed
+  if (await dialogue.confirm('Is this your node’s certificate?', false)) return confirmed
   return failed('Nothing was sent to that address.', 'noPermission')
 }
 
@@ -83,18 +82,18 @@ export async function logIn(
   }
   const admin = new AdminSession(url, tls, name.includes('@') ? name : `${name}@pam`)
   const password =
-    typed ?? (await dialogue.secret(`Password of ${admin.user} (used once, not stored)`, { option: 'passwordFile' }))
+    typed ?? (await dialogue.secret(`Password for ${admin.user} (used once, not stored)`, { option: 'passwordFile' }))
   if (password === '') return failed('No password was entered.')
   const first = await admin.logIn(password)
   if (!first.ok) {
     if (first.code !== 'unauthorized') return first
-    const realm = ' and the realm: @pam for a Linux user, @pve for a user of Proxmox itself'
+    const realm = ' and the realm: @pam for a Linux user, @pve for a Proxmox VE user'
     const remedy = `Check the password${admin.user === DEFAULT_ADMINISTRATOR ? '' : realm}.`
-    return failed(`Proxmox rejected the login of ${admin.user}. ${remedy}`, 'noPermission')
+    return failed(`Proxmox rejected the login for ${admin.user}. ${remedy}`, 'noPermission')
   }
   if (first.factors === undefined) return { ok: true, admin }
   if (first.factors.length === 0) {
-    const sentence = `${admin.user} has no second factor that can be typed; a security key works only in a browser. Create the token yourself and paste it, or pass it with --token-file.`
+    const sentence = `${admin.user} has no second factor that works in a terminal; security keys work only in a browser. Create the token yourself and paste it, or pass it with --token-file.`
     return failed(sentence, 'noPermission')
   }
   const kinds = first.factors.map((factor) => FACTOR_NAMES[factor]).join(' or ')

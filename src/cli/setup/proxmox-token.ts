@@ -52,7 +52,7 @@ export function findConfiguredCluster(
 export async function obtainAccess(session: Session, node: ConfirmedNode): Promise<ClusterAccess> {
   const { dialogue, options } = session
   if (!isTokenId(options.tokenId ?? DEFAULT_TOKEN_ID)) {
-    throw new SetupStopped('usage', `--token-id: an ID such as ${DEFAULT_TOKEN_ID} is expected.`)
+    throw new SetupStopped('usage', `--token-id: expected an ID such as ${DEFAULT_TOKEN_ID}.`)
   }
   const known = dialogue.hasAny('tokenFile', 'passwordFile') ? undefined : await reuseAccess(session, node)
   if (known !== undefined) return known
@@ -79,8 +79,8 @@ export async function obtainAccess(session: Session, node: ConfirmedNode): Promi
  */
 async function askForRootPassword({ dialogue }: Session): Promise<string | undefined> {
   if (!dialogue.canAsk || dialogue.hasAny('tokenFile', 'admin', 'passwordFile')) return undefined
-  dialogue.say('plain', 'One login creates an API token for the watchdog. The password is not stored.')
-  return dialogue.secret(`Password of ${DEFAULT_ADMINISTRATOR} (Enter for other ways to get a token)`)
+  dialogue.say('plain', 'Log in once to create an API token for the watchdog. The password will not be stored.')
+  return dialogue.secret(`Password for ${DEFAULT_ADMINISTRATOR} (Enter for other ways to get a token)`)
 }
 
 async function chooseWay({ dialogue }: Session) {
@@ -92,11 +92,11 @@ async function chooseWay({ dialogue }: Session) {
       'The watchdog needs an API token. Pass one with --token-file, or pass an administrator’s password with --password-file to create it.'
     throw new SetupStopped('usage', sentence)
   }
-  return dialogue.select('The watchdog needs an API token. How should it get one?', [
-    { value: 'commands', label: 'Show the commands that create it, to run on a node' },
+  return dialogue.select('The watchdog needs an API token. How do you want to provide one?', [
+    { value: 'commands', label: 'Show the commands to create it on a node' },
     { value: 'token', label: 'Paste a token that I already have' },
-    { value: 'other', label: 'Log in once as another administrator, and create it' },
-    { value: 'root', label: `Log in once as ${DEFAULT_ADMINISTRATOR}, and create it` },
+    { value: 'other', label: 'Log in once as another administrator to create it' },
+    { value: 'root', label: `Log in once as ${DEFAULT_ADMINISTRATOR} to create it` },
     { value: 'skip', label: 'Skip this step' },
   ])
 }
@@ -111,7 +111,8 @@ async function reuseAccess(session: Session, node: ConfirmedNode): Promise<Clust
   for (const { auth, token } of candidates) {
     const read = await surveyCluster(callerOf(node.endpoint, auth))
     if (!read.ok) continue
-    if (token !== undefined) session.dialogue.say('good', `Continuing with the token ${token.id} of the last run.`)
+    if (token !== undefined)
+      session.dialogue.say('good', `Continuing with the token ${token.id} from the previous run.`)
     return { survey: read.survey, auth, token }
   }
   return undefined
@@ -122,22 +123,22 @@ async function printTokenCommands({ dialogue, options }: Session): Promise<void>
     { value: '9', label: '9' },
     { value: '8', label: '8 or 7' },
   ])
-  dialogue.say('plain', 'Run these commands as root on a node. They print the secret of the token as its "value".')
+  dialogue.say('plain', 'Run these commands as root on a node. The token secret is shown as "value" in the output.')
   dialogue.say('copy', commandsThatOnlyAdd(options.tokenId ?? DEFAULT_TOKEN_ID, basicFeatures(), Number(major)))
 }
 
 async function usePastedToken(session: Session, node: ConfirmedNode): Promise<Attempt<ClusterAccess>> {
   const { dialogue, options } = session
   const isFromFile = dialogue.has('tokenFile')
-  const parsed = parseToken(await dialogue.secret('Secret of the token', { option: 'tokenFile' }))
+  const parsed = parseToken(await dialogue.secret('Token secret', { option: 'tokenFile' }))
   if (parsed === undefined)
-    return failed('That is not the secret of a token, which looks like 01234567-89ab-cdef-0123-456789abcdef.')
+    return failed('That is not a valid token secret. A secret looks like 01234567-89ab-cdef-0123-456789abcdef.')
   const named = parsed.id ?? options.tokenId ?? (isFromFile ? DEFAULT_TOKEN_ID : undefined)
   const token = {
-    id: named ?? (await dialogue.text('ID of the token', { initial: DEFAULT_TOKEN_ID })),
+    id: named ?? (await dialogue.text('Token ID', { initial: DEFAULT_TOKEN_ID })),
     secret: parsed.secret,
   }
-  if (!isTokenId(token.id)) return failed(`The ID of a token looks like ${DEFAULT_TOKEN_ID}.`)
+  if (!isTokenId(token.id)) return failed(`A token ID looks like ${DEFAULT_TOKEN_ID}.`)
   return tryToken(session, node, token)
 }
 
@@ -149,13 +150,14 @@ async function tryToken(session: Session, node: ConfirmedNode, token: Token): Pr
     return { ok: true, survey: read.survey, auth, token }
   }
   if (read.code === 'unauthorized') {
-    const remedy = 'Check its ID and secret, and that neither it nor its user is disabled or has expired.'
+    const remedy =
+      'Check its ID and secret, and make sure that the token and its user are enabled and have not expired.'
     return failed(`Proxmox rejected the token ${token.id}. ${remedy}`, 'noPermission')
   }
   if (read.code !== 'forbidden') return read
   const [user, name] = token.id.split('!')
   const remedy = `\`proxmox-watchdog proxmox role --user ${user} --token ${name}\` prints the commands that grant its privileges.`
-  return failed(`The token ${token.id} may not read the cluster. ${remedy}`, 'noPermission')
+  return failed(`The token ${token.id} does not have permission to read the cluster status. ${remedy}`, 'noPermission')
 }
 
 async function useAdministrator(
@@ -178,7 +180,7 @@ async function useAdministrator(
   }
   const pending = readPendingToken(session.installation)
   const isUsable = pending?.cluster === survey.name && isWanted(pending.id) && (await works(authOf(pending)))
-  if (isUsable) session.dialogue.say('good', `Continuing with the token ${pending.id} of the last run.`)
+  if (isUsable) session.dialogue.say('good', `Continuing with the token ${pending.id} from the previous run.`)
   const made = isUsable
     ? { ok: true as const, token: pending }
     : await makeToken(session, admin, tokenId ?? configuredId ?? DEFAULT_TOKEN_ID)
@@ -204,7 +206,7 @@ async function makeToken(session: Session, admin: AdminSession, wanted: string):
   }
   way ??= await dialogue.select(exists, [
     { value: 'new', label: `Keep it, and create ${free}` },
-    { value: 'replace', label: 'Replace it', hint: 'whatever uses it now loses access' },
+    { value: 'replace', label: 'Replace it', hint: 'anything still using it will lose access' },
   ])
   const id = way === 'new' ? free : wanted
   const created = await createToken(admin.call, read.state, id, way === 'replace')
@@ -215,7 +217,7 @@ async function makeToken(session: Session, admin: AdminSession, wanted: string):
 
 function refusedTo(admin: AdminSession, failure: { readonly sentence: string; readonly code?: string }) {
   if (failure.code !== 'forbidden') return failed(failure.sentence, 'unavailable')
-  return failed(`${failure.sentence} ${admin.user} needs the role Administrator on /.`, 'noPermission')
+  return failed(`${failure.sentence} ${admin.user} needs the Administrator role on /.`, 'noPermission')
 }
 
 function isTokenId(id: string): boolean {

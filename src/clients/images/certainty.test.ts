@@ -124,7 +124,7 @@ test('an image whose updates are unknown does not look up to date, and a version
     'cannot tell:latest',
     'exists:2.0',
   ])
-  expect(out).toContain('Updates are unknown for 2.')
+  expect(out).toContain('Could not check 2 images for updates.')
   expect(
     unreportedImageNotices(report, unreportedImageNotices(report, EMPTY_IMAGE_CHECK_HISTORY).memory).news,
   ).toMatchObject([{ code: 'image-check-incomplete', sentence: expect.stringContaining('app:1.0-old') }])
