@@ -34,7 +34,7 @@ tests:
             exp_annotations:
               summary: 'cluster home has lost quorum'
               description: &quorum >-
-                A node, or the whole cluster, has lost quorum: nodes with active HA will be reset by their watchdogs.
+                A node, or the whole cluster, has lost quorum. Nodes with active HA will be reset by their watchdogs.
                 Check the network between the nodes, and run pvecm status on each.
               runbook_url: docs/runbook.md#pvequorumlost
           - exp_labels: { severity: critical, cluster: attic, node: pve3 }
@@ -162,5 +162,5 @@ tests:
           - exp_labels: { severity: warning, instance: home, id: qemu/101, state: backup }
             exp_annotations:
               summary: 'qemu/101 has been locked for three hours'
-              description: 'qemu/101 is locked (backup). If no task is running on it, the lock was left behind.'
+              description: 'qemu/101 is locked (backup). If no task is running on it, the lock is stale.'
               runbook_url: docs/runbook.md#pveguestlockstuck

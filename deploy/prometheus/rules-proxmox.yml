@@ -15,8 +15,8 @@ groups:
         labels:
           severity: warning
         annotations:
-          summary: The API of {{ with $labels.node }}{{ . }}{{ end }}{{ if or $labels.node }} in {{ end }}cluster {{ $labels.cluster }} cannot be read in full
-          description: A node rejects the API token or denies access to some data, or another server responds at its address. `proxmox-watchdog proxmox check` shows what is missing.
+          summary: Some API requests to {{ with $labels.node }}{{ . }}{{ end }}{{ if or $labels.node }} in {{ end }}cluster {{ $labels.cluster }} are failing
+          description: A node rejects the API token or denies access to some data, or another server responds at its address. Run `proxmox-watchdog proxmox check` to see what is missing.
           runbook_url: docs/runbook.md#pveapiunreadable
       - alert: PveHaError
         expr: max without (alert) (proxmox_watchdog_check_failing{alert="PveHaError"})
@@ -25,7 +25,7 @@ groups:
           severity: critical
         annotations:
           summary: HA has given up on {{ with $labels.guest }}{{ . }}{{ end }}{{ if or $labels.guest }} in {{ end }}cluster {{ $labels.cluster }}
-          description: 'HA has given up on a service: the service stays unmanaged until an operator intervenes. Fix the cause, then set its HA state to disabled and back to started.'
+          description: HA has given up on a service, which will remain unmanaged until an operator intervenes. Fix the cause, then set the guest’s HA state to disabled and back to started.
           runbook_url: docs/runbook.md#pvehaerror
       - alert: PveHaFence
         expr: max without (alert) (proxmox_watchdog_check_failing{alert="PveHaFence"})
@@ -33,7 +33,7 @@ groups:
           severity: critical
         annotations:
           summary: HA is fencing {{ with $labels.node }}{{ . }}{{ end }}{{ if or $labels.node }} in {{ end }}cluster {{ $labels.cluster }}
-          description: 'HA is fencing a node: its services start on other nodes once the node is known to be down. Wait for HA to recover the guests, and do not start them by hand.'
+          description: HA is fencing a node. Its services will start on other nodes once it is confirmed to be down. Wait for HA to recover the guests, and do not start them manually.
           runbook_url: docs/runbook.md#pvehafence
       - alert: PveHaStuck
         expr: max without (alert) (proxmox_watchdog_check_failing{alert="PveHaStuck"})
@@ -42,7 +42,7 @@ groups:
           severity: warning
         annotations:
           summary: HA cannot manage {{ with $labels.guest }}{{ . }}{{ end }}{{ if or $labels.guest }} in {{ end }}cluster {{ $labels.cluster }}
-          description: 'HA cannot manage a guest: no node is available for it, its state is unknown, or the resource manager of its node has stopped reporting. Run ha-manager status on a node.'
+          description: 'HA cannot manage a guest: no node is available for it, its state is unknown, or the resource manager on its node has stopped reporting. Run ha-manager status on a node.'
           runbook_url: docs/runbook.md#pvehastuck
       - alert: PveFenceCountdown
         expr: max without (alert) (proxmox_watchdog_check_failing{alert="PveFenceCountdown"})
@@ -50,7 +50,7 @@ groups:
           severity: critical
         annotations:
           summary: '{{ with $labels.node }}{{ . }}{{ end }}{{ if or $labels.node }} in {{ end }}cluster {{ $labels.cluster }} is about to be reset by its watchdog'
-          description: According to its journal, a node is about to be reset by its watchdog. Check the cluster network at once.
+          description: According to its journal, a node is about to be reset by its watchdog. Check the cluster network immediately.
           runbook_url: docs/runbook.md#pvefencecountdown
       - alert: PveHaUnrecoverable
         expr: max without (alert) (proxmox_watchdog_check_failing{alert="PveHaUnrecoverable"})
@@ -58,8 +58,8 @@ groups:
         labels:
           severity: warning
         annotations:
-          summary: HA could not restart {{ with $labels.guest }}{{ . }}{{ end }}{{ if or $labels.guest }} in {{ end }}cluster {{ $labels.cluster }} after a node failure
-          description: HA could not restart a guest on another node if its node failed, for example because its disk is local. Run proxmox-watchdog what-if to see what else a failure would affect.
+          summary: HA would be unable to restart {{ with $labels.guest }}{{ . }}{{ end }}{{ if or $labels.guest }} in {{ end }}cluster {{ $labels.cluster }} if its node failed
+          description: If a guest’s node failed, HA would be unable to restart the guest elsewhere, for example because it has a local disk. Run proxmox-watchdog what-if to see what else a failure would affect.
           runbook_url: docs/runbook.md#pvehaunrecoverable
       - alert: PveNodeJoined
         expr: max without (alert) (proxmox_watchdog_check_failing{alert="PveNodeJoined"})
@@ -68,7 +68,7 @@ groups:
           severity: warning
         annotations:
           summary: '{{ with $labels.node }}{{ . }}{{ end }}{{ if or $labels.node }} in {{ end }}cluster {{ $labels.cluster }} is missing from the configuration'
-          description: A node has joined the cluster, and is neither a host nor an endpoint in the configuration, so the watchdog does not protect it. Run proxmox-watchdog setup proxmox to add it.
+          description: A node has joined the cluster but is not configured as a host or an endpoint, so the watchdog does not protect it. Run proxmox-watchdog setup proxmox to add it.
           runbook_url: docs/runbook.md#pvenodejoined
       - alert: PveNodeLeft
         expr: max without (alert) (proxmox_watchdog_check_failing{alert="PveNodeLeft"})
@@ -86,7 +86,7 @@ groups:
           severity: critical
         annotations:
           summary: '{{ with $labels.node }}{{ . }}{{ end }}{{ if or $labels.node }} in {{ end }}cluster {{ $labels.cluster }} has lost quorum'
-          description: 'A node, or the whole cluster, has lost quorum: nodes with active HA will be reset by their watchdogs. Check the network between the nodes, and run pvecm status on each.'
+          description: A node, or the whole cluster, has lost quorum. Nodes with active HA will be reset by their watchdogs. Check the network between the nodes, and run pvecm status on each.
           runbook_url: docs/runbook.md#pvequorumlost
       - alert: PveMarginZero
         expr: max without (alert) (proxmox_watchdog_check_failing{alert="PveMarginZero"})
@@ -104,7 +104,7 @@ groups:
           severity: warning
         annotations:
           summary: Votes are missing in cluster {{ $labels.cluster }}
-          description: The votes of offline nodes or of the QDevice have been missing for 15 minutes. Bring the missing members back, or remove them from the cluster.
+          description: Votes from offline nodes or the QDevice have been missing for 15 minutes. Bring the missing members back online, or remove them from the cluster.
           runbook_url: docs/runbook.md#pvevotesmissing
       - alert: PveQDeviceDown
         expr: max without (alert) (proxmox_watchdog_check_failing{alert="PveQDeviceDown"})
@@ -112,8 +112,8 @@ groups:
         labels:
           severity: warning
         annotations:
-          summary: The QDevice of cluster {{ $labels.cluster }} is not voting
-          description: The QDevice is not voting. The cluster still has quorum, but survives fewer failures. Check that the QDevice host is reachable and runs corosync-qnetd.
+          summary: The QDevice for cluster {{ $labels.cluster }} is not voting
+          description: The QDevice is not voting. The cluster still has quorum, but can tolerate fewer failures. Check that the QDevice host is reachable and that corosync-qnetd is running.
           runbook_url: docs/runbook.md#pveqdevicedown
       - alert: PveViewsDisagree
         expr: max without (alert) (proxmox_watchdog_check_failing{alert="PveViewsDisagree"})
@@ -122,7 +122,7 @@ groups:
           severity: warning
         annotations:
           summary: The nodes of cluster {{ $labels.cluster }} disagree about its state
-          description: The nodes do not agree on who is a member, on quorum, or on the version of corosync.conf. Run proxmox-watchdog cluster to see what each node reports.
+          description: The nodes disagree about cluster membership, quorum or the corosync.conf version. Run proxmox-watchdog cluster to see what each node reports.
           runbook_url: docs/runbook.md#pveviewsdisagree
       - alert: PveViewStale
         expr: max without (alert) (proxmox_watchdog_check_failing{alert="PveViewStale"})
@@ -131,15 +131,15 @@ groups:
           severity: warning
         annotations:
           summary: '{{ with $labels.node }}{{ . }}{{ end }}{{ if or $labels.node }} in {{ end }}cluster {{ $labels.cluster }} is not reporting its status'
-          description: 'An online node, or every node, is not reporting its view of the cluster: actions that depend on that information are blocked. Run proxmox-watchdog proxmox check to test the connection.'
+          description: An online node is not reporting the cluster status, or no node is. Actions that depend on the status are blocked. Run proxmox-watchdog proxmox check to test the connection.
           runbook_url: docs/runbook.md#pveviewstale
       - alert: PveCertificateExpiring
         expr: max without (alert) (proxmox_watchdog_check_failing{alert="PveCertificateExpiring"})
         labels:
           severity: warning
         annotations:
-          summary: A certificate of {{ with $labels.node }}{{ . }}{{ end }}{{ if or $labels.node }} in {{ end }}cluster {{ $labels.cluster }} expires soon
-          description: A certificate of a node expires within 12 days (`thresholds.certificateDaysLeft`), although Proxmox renews its own certificates two weeks before they expire. Renew with pvecm updatecerts or ACME.
+          summary: A certificate on {{ with $labels.node }}{{ . }}{{ end }}{{ if or $labels.node }} in {{ end }}cluster {{ $labels.cluster }} expires soon
+          description: A node certificate expires within 12 days (`thresholds.certificateDaysLeft`), although Proxmox renews its own certificates two weeks before they expire. Renew the certificate with pvecm updatecerts or ACME.
           runbook_url: docs/runbook.md#pvecertificateexpiring
       - alert: PveTimeSkew
         expr: max without (alert) (proxmox_watchdog_check_failing{alert="PveTimeSkew"})
@@ -147,8 +147,8 @@ groups:
         labels:
           severity: warning
         annotations:
-          summary: The clock of {{ with $labels.node }}{{ . }}{{ end }}{{ if or $labels.node }} in {{ end }}cluster {{ $labels.cluster }} is out of sync
-          description: The clock of a node differs from those of the others. Check its time service (chrony).
+          summary: The clock on {{ with $labels.node }}{{ . }}{{ end }}{{ if or $labels.node }} in {{ end }}cluster {{ $labels.cluster }} is out of sync
+          description: A node’s clock is out of sync with the other nodes. Check the node’s time service (chrony).
           runbook_url: docs/runbook.md#pvetimeskew
       - alert: PveCorosyncLinkDown
         expr: max without (alert) (proxmox_watchdog_check_failing{alert="PveCorosyncLinkDown"})
@@ -157,7 +157,7 @@ groups:
           severity: warning
         annotations:
           summary: Corosync link {{ $labels.link }} is down
-          description: A corosync link between two online nodes is down, so the cluster depends on its other links. Run corosync-cfgtool -n on these nodes, then check the cable, switch port and network card of that link.
+          description: A corosync link between two online nodes is down, so the cluster depends on its other links. Run corosync-cfgtool -n on these nodes, then check the cable, switch port and network card for that link.
           runbook_url: docs/runbook.md#pvecorosynclinkdown
       - alert: PveCorosyncLinkFlapping
         expr: max without (alert) (proxmox_watchdog_check_failing{alert="PveCorosyncLinkFlapping"})
@@ -165,7 +165,7 @@ groups:
           severity: warning
         annotations:
           summary: Corosync link {{ $labels.link }} is flapping
-          description: A corosync link has dropped and returned more often within an hour than `thresholds.linkFlaps` allows. Run corosync-cfgtool -n on these nodes, then check the cable, switch port and network card of that link.
+          description: A corosync link has gone down and come back up more than `thresholds.linkFlaps` times within an hour. Run corosync-cfgtool -n on these nodes, then check the cable, switch port and network card for that link.
           runbook_url: docs/runbook.md#pvecorosynclinkflapping
       - alert: PveNodeOffline
         expr: max without (alert) (proxmox_watchdog_check_failing{alert="PveNodeOffline"})
@@ -174,7 +174,7 @@ groups:
           severity: critical
         annotations:
           summary: '{{ $labels.node }} is offline in cluster {{ $labels.cluster }}'
-          description: The quorate nodes report that a node is offline. The alert waits ten minutes after an intentional reboot, and an hour after a clean shutdown. Check the power and network of the node.
+          description: The quorate nodes report that a node is offline. The alert is delayed by ten minutes after an intentional reboot, and by an hour after a clean shutdown. Check the node’s power and network connection.
           runbook_url: docs/runbook.md#pvenodeoffline
       - alert: PveNodeMemoryHigh
         expr: max without (alert) (proxmox_watchdog_check_failing{alert="PveNodeMemoryHigh"})
@@ -182,8 +182,8 @@ groups:
         labels:
           severity: warning
         annotations:
-          summary: '{{ with $labels.node }}{{ . }}{{ end }}{{ if or $labels.node }} in {{ end }}cluster {{ $labels.cluster }} is short of memory'
-          description: A node has used more of its memory than `thresholds.nodeMemory` allows for 20 minutes. Move or shrink a guest, or limit the ZFS cache, before the kernel kills a guest.
+          summary: '{{ with $labels.node }}{{ . }}{{ end }}{{ if or $labels.node }} in {{ end }}cluster {{ $labels.cluster }} is low on memory'
+          description: A node’s memory usage has been above `thresholds.nodeMemory` for 20 minutes. Move or shrink a guest, or limit the ZFS cache, before the kernel kills a guest.
           runbook_url: docs/runbook.md#pvenodememoryhigh
       - alert: PveNodeRootDiskFull
         expr: max without (alert) (proxmox_watchdog_check_failing{alert="PveNodeRootDiskFull"})
@@ -192,7 +192,7 @@ groups:
           severity: warning
         annotations:
           summary: The root disk of {{ with $labels.node }}{{ . }}{{ end }}{{ if or $labels.node }} in {{ end }}cluster {{ $labels.cluster }} is nearly full
-          description: A node's root file system has been fuller than `thresholds.rootDiskFull` allows for 15 minutes. Find the cause with du -xh / on the node. It is often backups, ISO images, logs or old kernels.
+          description: A node's root file system usage has been above `thresholds.rootDiskFull` for 15 minutes. Find the cause with du -xh / on the node. Common causes are backups, ISO images, logs and old kernels.
           runbook_url: docs/runbook.md#pvenoderootdiskfull
       - alert: PveServiceDown
         expr: max without (alert) (proxmox_watchdog_check_failing{alert="PveServiceDown"})
@@ -236,7 +236,7 @@ groups:
           severity: warning
         annotations:
           summary: The disk of container {{ with $labels.guest }}{{ . }}{{ end }}{{ if or $labels.guest }} in {{ end }}cluster {{ $labels.cluster }} is nearly full
-          description: A container's root disk is fuller than `thresholds.containerDiskFull` allows. Delete files in the container, or enlarge its disk with pct resize.
+          description: A container's root disk usage exceeds `thresholds.containerDiskFull`. Delete files in the container, or enlarge its disk with pct resize.
           runbook_url: docs/runbook.md#pveguestdiskfull
       - alert: PveGuestFrozen
         expr: max without (alert) (proxmox_watchdog_check_failing{alert="PveGuestFrozen"})
@@ -245,15 +245,15 @@ groups:
           severity: critical
         annotations:
           summary: '{{ with $labels.guest }}{{ . }}{{ end }}{{ if or $labels.guest }} in {{ end }}cluster {{ $labels.cluster }} is frozen'
-          description: 'QEMU has stopped executing a VM: after an I/O error, an internal error or a panic, without a task that explains it, or for longer than `thresholds.guestPaused`. Look for the cause in the journal of its node first.'
+          description: A VM is frozen because of an I/O error, an internal error or a kernel panic, was paused for no known reason, or has been paused for longer than `thresholds.guestPaused`. First check the node’s journal for the cause.
           runbook_url: docs/runbook.md#pveguestfrozen
       - alert: PveGuestOomKilled
         expr: max without (alert) (proxmox_watchdog_check_failing{alert="PveGuestOomKilled"})
         labels:
           severity: warning
         annotations:
-          summary: '{{ with $labels.guest }}{{ . }}{{ end }}{{ if or $labels.guest }} in {{ end }}cluster {{ $labels.cluster }} was killed for lack of memory'
-          description: The kernel killed a guest for lack of memory. The alert ends when the guest has been running for ten minutes. Compare the memory of the node with what its guests and the ZFS cache may use, then start the guest.
+          summary: '{{ with $labels.guest }}{{ . }}{{ end }}{{ if or $labels.guest }} in {{ end }}cluster {{ $labels.cluster }} was killed because memory ran out'
+          description: The kernel killed a guest because memory ran out. The alert resolves once the guest has been running for ten minutes. Check that the node has enough memory for its guests and the ZFS cache, then start the guest.
           runbook_url: docs/runbook.md#pveguestoomkilled
       - alert: PveGuestNotStarted
         expr: max without (alert) (proxmox_watchdog_check_failing{alert="PveGuestNotStarted"})
@@ -262,7 +262,7 @@ groups:
           severity: critical
         annotations:
           summary: Guests did not start when {{ with $labels.node }}{{ . }}{{ end }}{{ if or $labels.node }} in {{ end }}cluster {{ $labels.cluster }} booted
-          description: Guests that are set to start with their node have not run since it booted. Read the log of the task that starts all guests on that node, then start them.
+          description: Guests that are set to start at boot have not started since their node booted. Check the log of the node’s bulk start task, then start the guests.
           runbook_url: docs/runbook.md#pveguestnotstarted
       - alert: PveCephWarning
         expr: max without (alert) (proxmox_watchdog_check_failing{alert="PveCephWarning"})
@@ -371,7 +371,7 @@ groups:
           severity: warning
         annotations:
           summary: A backup on {{ with $labels.node }}{{ . }}{{ end }}{{ if or $labels.node }} in {{ end }}cluster {{ $labels.cluster }} is taking too long
-          description: A backup task has been running for far longer than usual. Open the task’s log. If it makes no progress, check the backup storage and stop the task.
+          description: A backup task has been running for far longer than usual. Open the task log. If the backup is not making progress, check the backup storage and stop the task.
           runbook_url: docs/runbook.md#pvebackuprunninglong
       - alert: PveBackupFailed
         expr: max without (alert) (proxmox_watchdog_check_failing{alert="PveBackupFailed"})
@@ -379,7 +379,7 @@ groups:
           severity: warning
         annotations:
           summary: The last backup of {{ with $labels.node }}{{ . }}{{ end }}{{ with $labels.guest }}{{ if or $labels.node }}/{{ end }}{{ . }}{{ end }}{{ if or $labels.node $labels.guest }} in {{ end }}cluster {{ $labels.cluster }} failed
-          description: The last backup of a guest to one of its storages, or the last backup job on a node, failed. Read the log of the backup task.
+          description: The last backup of a guest to one of its storages, or the last backup job on a node, failed. Check the backup task log.
           runbook_url: docs/runbook.md#pvebackupfailed
       - alert: PveGuestNotBackedUp
         expr: max without (alert) (proxmox_watchdog_check_failing{alert="PveGuestNotBackedUp"})
@@ -388,7 +388,7 @@ groups:
           severity: warning
         annotations:
           summary: '{{ with $labels.guest }}{{ . }}{{ end }}{{ if or $labels.guest }} in {{ end }}cluster {{ $labels.cluster }} is not backed up'
-          description: A guest is not in any enabled backup job, or no job is enabled at all. Templates, guests that a job leaves out by name and those tagged `no-alert` are exempt. Add the guest to a backup job, or tag it no-alert.
+          description: A guest is not in any enabled backup job, or no job is enabled at all. Templates, guests that a job explicitly excludes and guests tagged `no-alert` are exempt. Add the guest to a backup job, or tag it no-alert.
           runbook_url: docs/runbook.md#pveguestnotbackedup
       - alert: PveBackupJobOverdue
         expr: max without (alert) (proxmox_watchdog_check_failing{alert="PveBackupJobOverdue"})
@@ -397,7 +397,7 @@ groups:
           severity: warning
         annotations:
           summary: Backup job {{ $labels.backup_job }} has not run on {{ $labels.node }}
-          description: An enabled backup job has not run on a node at its scheduled time, or has never run. Run the job now under Datacenter > Backup. Then check that the node is on at that time and that pvescheduler runs.
+          description: An enabled backup job has not run on a node at its scheduled time, or has never run. Run the job now under Datacenter > Backup. Then check that the node is powered on at the scheduled time and that pvescheduler is running.
           runbook_url: docs/runbook.md#pvebackupjoboverdue
       - alert: PveBackupOverdue
         expr: max without (alert) (proxmox_watchdog_check_failing{alert="PveBackupOverdue"})
@@ -406,7 +406,7 @@ groups:
           severity: warning
         annotations:
           summary: The backup of {{ with $labels.guest }}{{ . }}{{ end }}{{ if or $labels.guest }} in {{ end }}cluster {{ $labels.cluster }} is overdue
-          description: A guest has missed its backup although the job ran, for example because it was on a node that was off. Back the guest up now, and read the log of the job’s last task.
+          description: A guest has missed its backup although the job ran, for example because it was on a node that was off. Back the guest up now, and check the job’s latest task log.
           runbook_url: docs/runbook.md#pvebackupoverdue
       - alert: PveBackupSkipped
         expr: max without (alert) (proxmox_watchdog_check_failing{alert="PveBackupSkipped"})
@@ -415,7 +415,7 @@ groups:
           severity: info
         annotations:
           summary: Backup job {{ $labels.backup_job }} was skipped on {{ $labels.node }}
-          description: Proxmox skipped a backup because the watchdog had power-cycled, rebooted or shut down the node. After a day it counts as overdue. Run the job now, or turn on its option "Repeat missed" so that Proxmox catches up by itself.
+          description: Proxmox skipped a backup because the watchdog had power-cycled, rebooted or shut down the node. After a day, the backup is reported as overdue. Run the job now, or enable its "Repeat missed" option so that Proxmox catches up automatically.
           runbook_url: docs/runbook.md#pvebackupskipped
       - alert: PveReplicationFailed
         expr: max without (alert) (proxmox_watchdog_check_failing{alert="PveReplicationFailed"})
@@ -424,7 +424,7 @@ groups:
           severity: warning
         annotations:
           summary: Replication job {{ with $labels.exported_job }}{{ . }}{{ end }}{{ if or $labels.exported_job }} in {{ end }}cluster {{ $labels.cluster }} is failing
-          description: A replication job failed when it last ran. Read the log of the replication job.
+          description: A replication job failed when it last ran. Check the replication job’s log.
           runbook_url: docs/runbook.md#pvereplicationfailed
       - alert: PveReplicationStale
         expr: max without (alert) (proxmox_watchdog_check_failing{alert="PveReplicationStale"})
@@ -441,8 +441,8 @@ groups:
         labels:
           severity: warning
         annotations:
-          summary: '{{ with $labels.node }}{{ . }}{{ end }}{{ if or $labels.node }} in {{ end }}cluster {{ $labels.cluster }} is only partly watched'
-          description: A check of a cluster has not been able to read its data for half an hour. The alert says what is not watched, and why. Run proxmox-watchdog proxmox check, and look at the node.
+          summary: '{{ with $labels.node }}{{ . }}{{ end }}{{ if or $labels.node }} in {{ end }}cluster {{ $labels.cluster }} is only partially monitored'
+          description: A cluster check has been unable to fetch its data for half an hour. The alert explains what is not being monitored and why. Run proxmox-watchdog proxmox check, then inspect the node.
           runbook_url: docs/runbook.md#pveunwatched
       - alert: PvePrivilegeMissing
         expr: max without (alert) (proxmox_watchdog_check_failing{alert="PvePrivilegeMissing"})
@@ -450,8 +450,8 @@ groups:
         labels:
           severity: info
         annotations:
-          summary: The token of cluster {{ $labels.cluster }} lacks a privilege
-          description: The token of a cluster lacks a privilege that a check needs. The alert has the command that grants it. The checks start automatically once it is granted.
+          summary: The API token for cluster {{ $labels.cluster }} lacks a privilege
+          description: The API token for a cluster lacks a privilege that a check needs. The alert includes the command to grant it. Grant the privilege. The checks will then start automatically.
           runbook_url: docs/runbook.md#pveprivilegemissing
       - alert: PbsDatastoreFull
         expr: max without (alert) (proxmox_watchdog_check_failing{alert="PbsDatastoreFull"})
@@ -460,7 +460,7 @@ groups:
           severity: warning
         annotations:
           summary: Datastore {{ with $labels.datastore }}{{ . }}{{ end }}{{ if or $labels.datastore }} on {{ end }}Backup Server {{ $labels.server }} is filling up
-          description: A datastore is more than 90 % full (`thresholds.datastoreFull`), or will be full within a week. Prune old snapshots and run the garbage collection, which needs some free space itself.
+          description: A datastore is more than 90 % full (`thresholds.datastoreFull`), or will be full within a week. Prune old snapshots and run garbage collection. Note that garbage collection itself needs some free space.
           runbook_url: docs/runbook.md#pbsdatastorefull
       - alert: PbsDatastoreUnavailable
         expr: max without (alert) (proxmox_watchdog_check_failing{alert="PbsDatastoreUnavailable"})
@@ -469,7 +469,7 @@ groups:
           severity: warning
         annotations:
           summary: Datastore {{ with $labels.datastore }}{{ . }}{{ end }}{{ if or $labels.datastore }} on {{ end }}Backup Server {{ $labels.server }} is not available
-          description: A datastore cannot be read. A removable one that is not plugged in is exempt. Check that its disk is mounted and that it is not in maintenance mode.
+          description: A datastore is unavailable. Removable datastores that are unplugged are ignored. Check that the disk is mounted and that the datastore is not in maintenance mode.
           runbook_url: docs/runbook.md#pbsdatastoreunavailable
       - alert: PbsJobFailed
         expr: max without (alert) (proxmox_watchdog_check_failing{alert="PbsJobFailed"})
@@ -477,7 +477,7 @@ groups:
           severity: warning
         annotations:
           summary: Job {{ $labels.server_job }} on {{ $labels.server }} failed
-          description: The last run of a verify, sync or prune job, or of a garbage collection, failed. Read the log of its last task on the Backup Server.
+          description: The last run of a verify, sync, prune or garbage collection job failed. Check the job’s latest task log on the Backup Server.
           runbook_url: docs/runbook.md#pbsjobfailed
       - alert: PbsJobOverdue
         expr: max without (alert) (proxmox_watchdog_check_failing{alert="PbsJobOverdue"})
@@ -485,7 +485,7 @@ groups:
           severity: warning
         annotations:
           summary: Job {{ $labels.server_job }} on {{ $labels.server }} is overdue
-          description: A verify, sync or prune job, or a garbage collection, has not run at its time or does not end. Look for a stuck task on the Backup Server, and check that proxmox-backup-proxy runs.
+          description: A verify, sync, prune or garbage collection job did not run on schedule or has not finished. Look for a stuck task on the Backup Server, and check that proxmox-backup-proxy is running.
           runbook_url: docs/runbook.md#pbsjoboverdue
       - alert: PbsSnapshotOverdue
         expr: max without (alert) (proxmox_watchdog_check_failing{alert="PbsSnapshotOverdue"})
@@ -494,7 +494,7 @@ groups:
           severity: warning
         annotations:
           summary: Guest {{ $labels.vmid }} has no recent snapshot on {{ $labels.server }}
-          description: A guest that a job backs up to a Backup Server has no recent snapshot there. Back the guest up now, and check that no prune or sync job removes its new snapshots.
+          description: A guest that is scheduled to be backed up to a Backup Server has no recent snapshot there. Back the guest up now, and check that no prune or sync job removes its new snapshots.
           runbook_url: docs/runbook.md#pbssnapshotoverdue
       - alert: PbsVerificationFailed
         expr: max without (alert) (proxmox_watchdog_check_failing{alert="PbsVerificationFailed"})
@@ -502,7 +502,7 @@ groups:
           severity: critical
         annotations:
           summary: A backup of guest {{ $labels.vmid }} on {{ $labels.server }} is damaged
-          description: A snapshot of an existing guest has failed its verification, and cannot be restored completely. Back the guest up now, then check the disks of the datastore.
+          description: A snapshot of an existing guest failed verification and cannot be fully restored. Back the guest up now, then check the datastore’s disks.
           runbook_url: docs/runbook.md#pbsverificationfailed
       - alert: PbsUnwatched
         expr: max without (alert) (proxmox_watchdog_check_failing{alert="PbsUnwatched"})
@@ -510,8 +510,8 @@ groups:
         labels:
           severity: warning
         annotations:
-          summary: '{{ with $labels.node }}{{ . }}{{ end }}{{ if or $labels.node }} on {{ end }}Backup Server {{ $labels.server }} is only partly watched'
-          description: A check of a Backup Server has not been able to read its data for half an hour. The alert says what is not watched, and why. Check that the server is up and reachable.
+          summary: '{{ with $labels.node }}{{ . }}{{ end }}{{ if or $labels.node }} on {{ end }}Backup Server {{ $labels.server }} is only partially monitored'
+          description: A Backup Server check has been unable to fetch its data for half an hour. The alert explains what is not being monitored and why. Check that the server is up and reachable.
           runbook_url: docs/runbook.md#pbsunwatched
       - alert: PbsPrivilegeMissing
         expr: max without (alert) (proxmox_watchdog_check_failing{alert="PbsPrivilegeMissing"})
@@ -519,8 +519,8 @@ groups:
         labels:
           severity: info
         annotations:
-          summary: The token of Backup Server {{ $labels.server }} lacks a privilege
-          description: The token of a Backup Server lacks a privilege that a check needs. The alert has the command that grants it. The checks start automatically once it is granted.
+          summary: The API token for Backup Server {{ $labels.server }} lacks a privilege
+          description: The API token for a Backup Server lacks a privilege that a check needs. The alert includes the command to grant it. Grant the privilege. The checks will then start automatically.
           runbook_url: docs/runbook.md#pbsprivilegemissing
   - name: proxmox-guests
     rules:
@@ -567,5 +567,5 @@ groups:
           severity: warning
         annotations:
           summary: '{{ $labels.id }} has been locked for three hours'
-          description: '{{ $labels.id }} is locked ({{ $labels.state }}). If no task is running on it, the lock was left behind.'
+          description: '{{ $labels.id }} is locked ({{ $labels.state }}). If no task is running on it, the lock is stale.'
           runbook_url: docs/runbook.md#pveguestlockstuck

@@ -146,7 +146,7 @@ test.each([
 )
 
 test('a server to which no storage points says so, unless it only holds copies', async () => {
-  expect((await check({ tls: { verify: false } })).text).toContain('No storage of a cluster points to this server')
+  expect((await check({ tls: { verify: false } })).text).toContain('No cluster storage points to this server')
   for (const storages of [[], ['far']]) expect((await check({ tls: { verify: false }, storages })).alerts).toEqual([])
 })
 

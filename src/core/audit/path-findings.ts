@@ -39,7 +39,7 @@ function runsOnClusterFindings(path: AlertingPath, places: ReadonlyMap<string, A
   const noticed = path.heartbeats.length > 0 || path.relay
   const sentence = `The watchdog runs on ${place.words}, inside the cluster that it monitors.`
   const remedy = noticed
-    ? 'Consider moving it to a small separate machine. Until then, its heartbeat or relay reports when it fails.'
+    ? 'Consider moving it to a small separate machine. Until then, its heartbeat or relay will alert you if it fails.'
     : 'Move it to a small separate machine, or at least configure a heartbeat or a second watchdog as a relay.'
   const { cluster, node } = place
   return [finding('runs-on-cluster', sentence, remedy, { cluster, node, ...(noticed ? {} : { severity: 'critical' }) })]
@@ -48,8 +48,8 @@ function runsOnClusterFindings(path: AlertingPath, places: ReadonlyMap<string, A
 const REMEDIES: Readonly<Record<AlertingDependency['what'], string>> = {
   'power-device': 'Use an address that does not depend on the cluster.',
   'name-server': 'Add a name server outside the cluster, or use IP addresses instead of names.',
-  gateway: 'Give the watchdog a gateway outside the cluster.',
-  channel: 'Add a channel that does not depend on the cluster.',
+  gateway: 'Configure the watchdog to use a gateway outside the cluster.',
+  channel: 'Add a notification channel that does not depend on the cluster.',
   relay: 'Move the other relay off the cluster.',
   heartbeat: 'Send heartbeats to an external service.',
 }
@@ -88,6 +88,6 @@ function dependencyFindings(path: AlertingPath, places: ReadonlyMap<string, Addr
   })
   const lost = there.filter(({ relied }) => relied.what === 'channel').map(({ relied }) => relied.name)
   if (path.channels.length === 0 || !path.channels.every((name) => lost.includes(name))) return findings
-  const sentence = `Every channel (${list(path.channels)}) depends on the monitored cluster.`
+  const sentence = `Every notification channel (${list(path.channels)}) depends on the monitored cluster.`
   return [...findings, finding('all-channels-on-cluster', sentence, REMEDIES.channel)]
 }

@@ -19,7 +19,12 @@ export function quorumFindings(audited: AuditedCluster): readonly AuditFinding[]
     }
     const sentence = `The state of cluster ${cluster} is unknown: no node with quorum has responded recently.`
     return [
-      finding('not-seen', sentence, 'Run proxmox-watchdog proxmox check to see which endpoint fails, and why.', about),
+      finding(
+        'not-seen',
+        sentence,
+        'Run proxmox-watchdog proxmox check to see which endpoint is failing and why.',
+        about,
+      ),
     ]
   }
   const { nodes } = model
@@ -45,7 +50,7 @@ function zeroMarginFinding(audited: AuditedCluster, about: { readonly cluster: s
     .map(([node]) => node)
   const fencing = selfFencingNodes(audited)
   const which = costly.length === 0 ? 'one more node' : costly.join(' or ')
-  const start = `Cluster ${audited.cluster} loses quorum if ${which} fails`
+  const start = `Cluster ${audited.cluster} will lose quorum if ${which} fails`
   const remedy =
     'Restore any missing votes, or add a QDevice. Before maintenance, disarm HA: proxmox-watchdog node-watchdog disarm NODE --for 2h.'
   if (fencing.length === 0) {
@@ -88,8 +93,8 @@ function upsFindings(audited: AuditedCluster, stages: readonly UpsStage[]): Audi
     const rest = selfFencingNodes(audited).filter((node) => !stops.includes(node))
     if (rest.length === 0) return []
     const because = why === undefined ? '' : ` (${asClause(why)})`
-    const sentence = `Stage "${name}" of the power failure plan would reset ${list(rest)}: shutting down ${list(stops)} leaves cluster ${cluster} without quorum, and HA cannot be disarmed first${because}. This stage therefore waits for the last one.`
-    const remedy = 'Allow the watchdog to disarm HA: proxmox-watchdog proxmox check shows what is missing.'
+    const sentence = `Stage "${name}" of the power failure plan would reset ${list(rest)}: shutting down ${list(stops)} leaves cluster ${cluster} without quorum, and HA cannot be disarmed first${because}. This stage will therefore be delayed until the last stage.`
+    const remedy = 'Allow the watchdog to disarm HA. Run proxmox-watchdog proxmox check to see what is missing.'
     return [finding('ups-phase-fences', sentence, remedy, { cluster })]
   })
 }

@@ -329,13 +329,13 @@ describe('alert descriptions', () => {
   it('alert descriptions name the subject, the problem and the remaining margin', () => {
     const said = Object.fromEntries(findingsIn({ specs: pve3Isolated }).map(({ name, sentence }) => [name, sentence]))
     expect(said.PveQuorumLost).toBe(
-      'pve3 has lost quorum: it sees no other node. If HA is active on it, its watchdog resets it.',
+      'pve3 has lost quorum: it cannot see any other nodes. If HA is active on this node, its watchdog will reset it.',
     )
     expect(said.PveNodeOffline).toBe(
       'pve3 is offline in cluster home, according to pve1. It still responds, but has no quorum. The cluster may lose quorum if one more node fails.',
     )
     expect(said.PveMarginZero).toBe(
-      'Cluster home loses quorum if one more node fails: it has 2 of 3 votes and needs 2.',
+      'Cluster home will lose quorum if one more node fails: it has 2 of 3 votes and needs 2.',
     )
   })
 })

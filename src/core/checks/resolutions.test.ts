@@ -176,7 +176,7 @@ describe('resolution', () => {
     ['PveNodeOffline', 'home/pve9', 'pve9 was removed from the cluster.', {}],
     ['PveQuorumLost', 'home/pve3', 'pve3 has quorum again.', {}],
     ['PveQuorumLost', 'home/pve3', 'pve3 is now offline.', { specs: pve3Dead }],
-    ['PveViewStale', 'home/pve3', 'pve3 reports its status again.', {}],
+    ['PveViewStale', 'home/pve3', 'pve3 is reporting its status again.', {}],
     ['PveViewStale', 'home/pve3', 'pve3 is now offline.', { specs: pve3Dead }],
     ['PveMarginZero', 'home', 'The cluster can survive a node failure again.', {}],
     [

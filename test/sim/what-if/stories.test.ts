@@ -298,7 +298,8 @@ describe('a guest that HA could not restart', () => {
 
   test('a guest that HA could not restart is a warning and an audit finding', () => {
     const site = siteWith([WEB, DB, { ...DB, vmid: 102, ha: 'stopped', running: false }])
-    const sentence = 'If pve2 fails, HA cannot restart db1 (101): its disk is on local-lvm and is not replicated.'
+    const sentence =
+      'If pve2 fails, HA will not be able to restart db1 (101): its disk is on local-lvm and is not replicated.'
     expect(alert.failing(contextOf(site))).toEqual([{ subject: 'qemu/101', sentence }])
     const audited = {
       cluster: 'main',

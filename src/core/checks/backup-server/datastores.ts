@@ -37,7 +37,7 @@ export const datastores: Reading<readonly Datastore[]> = {
   *read() {
     const listed = rows(yield* get('/status/datastore-usage'))
     if (listed?.length === 0 && !(yield* hasPrivilege('/datastore', 'Datastore.Audit'))) {
-      return yield* fail(failure('forbidden', 'The token may not see any datastore.'))
+      return yield* fail(failure('forbidden', 'The token does not have permission to view any datastores.'))
     }
     return listed?.map((store): Datastore => {
       // `total` includes blocks that only root may use. Servers before 3.0 give -1 for an unknown size.
@@ -59,7 +59,8 @@ const DATASTORE_FULL: Threshold = {
   unit: 'percent',
   default: 90,
   per: ['storage'],
-  describe: 'A datastore of a Backup Server is reported above this percentage. In an override, `storage` is its name.',
+  describe:
+    'Alert when a Backup Server datastore is more than this percentage full. In an override, set `storage` to the datastore name.',
 }
 
 const DATASTORE_FULL_WITHIN: Threshold = {
@@ -67,7 +68,8 @@ const DATASTORE_FULL_WITHIN: Threshold = {
   unit: 'duration',
   default: 7 * DAY,
   per: ['storage'],
-  describe: 'A datastore that is more than half full is reported if its server expects it to be full within this time.',
+  describe:
+    'Alert when a datastore is more than half full and the Backup Server estimates that it will fill up within this time.',
 }
 
 /**
@@ -103,7 +105,8 @@ export const serverDatastores: BackupServerCheck = {
       severity: 'warning',
       about: ['datastore'],
       means: 'A datastore is more than 90 % full (`thresholds.datastoreFull`), or will be full within a week.',
-      firstStep: 'Prune old snapshots and run the garbage collection, which needs some free space itself.',
+      firstStep:
+        'Prune old snapshots and run garbage collection. Note that garbage collection itself needs some free space.',
       forMs: 15 * MINUTE,
       keepFiringMs: 15 * MINUTE,
       summary: (what) => `Datastore ${what} is filling up`,
@@ -120,8 +123,8 @@ export const serverDatastores: BackupServerCheck = {
     PbsDatastoreUnavailable: {
       severity: 'warning',
       about: ['datastore'],
-      means: 'A datastore cannot be read. A removable one that is not plugged in is exempt.',
-      firstStep: 'Check that its disk is mounted and that it is not in maintenance mode.',
+      means: 'A datastore is unavailable. Removable datastores that are unplugged are ignored.',
+      firstStep: 'Check that the disk is mounted and that the datastore is not in maintenance mode.',
       forMs: HOUR,
       keepFiringMs: 0,
       summary: (what) => `Datastore ${what} is not available`,
@@ -129,7 +132,7 @@ export const serverDatastores: BackupServerCheck = {
         datastoresOf(context).flatMap(({ name, error }) =>
           error === undefined
             ? []
-            : { subject: name, sentence: `Datastore ${name} on ${context.source} cannot be read: ${error}` },
+            : { subject: name, sentence: `Datastore ${name} on ${context.source} is unavailable: ${error}` },
         ),
       resolution: resolutionFor('no longer reports an error'),
     },
@@ -143,12 +146,12 @@ export const serverDatastores: BackupServerCheck = {
       })),
   metrics: {
     proxmox_watchdog_pbs_datastore_used_ratio: {
-      help: 'The used share of a datastore, from 0 to 1.',
+      help: 'Fraction of the datastore that is in use, from 0 to 1.',
       labels: ['datastore'],
       samples: (context) => samplesOf(datastoresOf(context), ({ name, usedRatio }) => [{ datastore: name }, usedRatio]),
     },
     proxmox_watchdog_pbs_datastore_available: {
-      help: 'Whether a datastore can be read.',
+      help: 'Whether the datastore is available.',
       labels: ['datastore'],
       samples: (context) =>
         samplesOf(datastoresOf(context), (store) => [{ datastore: store.name }, !store.error && !store.isUnplugged]),

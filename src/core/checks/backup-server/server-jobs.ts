@@ -78,7 +78,7 @@ export const JOB_READINGS = {
   verify: jobReading('verify', 'the verify jobs'),
   sync: jobReading('sync', 'the sync jobs', listSyncJobs, [{ path: '/remote', anyOf: ['Remote.Audit'], below: true }]),
   prune: jobReading('prune', 'the prune jobs'),
-  gc: jobReading('gc', 'the garbage collections'),
+  gc: jobReading('gc', 'the garbage collection jobs'),
 } as const
 
 const SERVER_JOB_OVERDUE: Threshold = {
@@ -86,7 +86,8 @@ const SERVER_JOB_OVERDUE: Threshold = {
   unit: 'duration',
   default: 12 * HOUR,
   per: ['storage'],
-  describe: 'How long a job of a Backup Server may be late, or keep running when its next run is due.',
+  describe:
+    'How long a Backup Server job may be late, or keep running after its next run is due, before PbsJobOverdue fires.',
 }
 
 const jobsOf = (context: BackupServerContext) =>
@@ -113,7 +114,7 @@ function describeFailure(job: ServerJob, { source }: BackupServerContext): strin
   const { status, endS } = job.last ?? {}
   const when = endS === undefined ? '' : ` at ${timeText(endS)}`
   if (status === 'unknown') return `${nameOf(job)} on ${source} was interrupted${when}.`
-  return `${nameOf(job)} on ${source} ${status?.startsWith('WARNINGS') ? 'ended' : 'failed'}${when}: ${status}`
+  return `${nameOf(job)} on ${source} ${status?.startsWith('WARNINGS') ? 'finished' : 'failed'}${when}: ${status}`
 }
 
 /** Builds an `isKnown` function that lets an alert resolve once its job has been removed or satisfies `isOver`. */
@@ -145,8 +146,8 @@ export const serverJobs: BackupServerCheck = {
     PbsJobFailed: {
       severity: 'warning',
       about: ['kind', 'server_job'],
-      means: 'The last run of a verify, sync or prune job, or of a garbage collection, failed.',
-      firstStep: 'Read the log of its last task on the Backup Server.',
+      means: 'The last run of a verify, sync, prune or garbage collection job failed.',
+      firstStep: 'Check the job’s latest task log on the Backup Server.',
       forMs: 0,
       keepFiringMs: 0,
       summary: (_, { kind, server_job, server }) => `${jobNameOf(kind, server_job)} on ${server} failed`,
@@ -160,8 +161,8 @@ export const serverJobs: BackupServerCheck = {
     PbsJobOverdue: {
       severity: 'warning',
       about: ['kind', 'server_job'],
-      means: 'A verify, sync or prune job, or a garbage collection, has not run at its time or does not end.',
-      firstStep: 'Look for a stuck task on the Backup Server, and check that proxmox-backup-proxy runs.',
+      means: 'A verify, sync, prune or garbage collection job did not run on schedule or has not finished.',
+      firstStep: 'Look for a stuck task on the Backup Server, and check that proxmox-backup-proxy is running.',
       forMs: 0,
       keepFiringMs: 0,
       summary: (_, { kind, server_job, server }) => `${jobNameOf(kind, server_job)} on ${server} is overdue`,
@@ -170,7 +171,7 @@ export const serverJobs: BackupServerCheck = {
           .filter((job) => job.isSteady && isLate(job, context))
           .map((job) => ({
             subject: subjectOf(job),
-            sentence: `${nameOf(job)} on ${context.source} was due at ${timeText(job.dueS ?? 0)}, but ${job.isRunning ? 'its previous run has not ended' : job.last === undefined ? 'it has never completed' : 'it has not run'}.`,
+            sentence: `${nameOf(job)} on ${context.source} was due at ${timeText(job.dueS ?? 0)}, but ${job.isRunning ? 'its previous run has not finished' : job.last === undefined ? 'it has never completed' : 'it has not run'}.`,
           })),
       // After a restart, a garbage collection that has never run appears to be on time, so that must not resolve the
       // alert.
@@ -188,7 +189,7 @@ export const serverJobs: BackupServerCheck = {
         samplesOf(jobsOf(context), (job) => [{ kind: job.kind, server_job: job.id }, job.last && !hasFailed(job)]),
     },
     proxmox_watchdog_pbs_job_due_timestamp_seconds: {
-      help: 'When a job is due. It stays in the past while the job does not run.',
+      help: 'Unix time at which the job is next due. For an overdue job, this stays in the past until the job runs.',
       labels: ['kind', 'server_job'],
       samples: (context) => samplesOf(jobsOf(context), (job) => [{ kind: job.kind, server_job: job.id }, job.dueS]),
     },

@@ -74,7 +74,7 @@ test('a guest without a snapshot gets time for its first backup, unless Proxmox 
   expect(look(none, { previous: look(none, { hoursAgo: 60 }).value }).failing).toEqual([OVERDUE])
   const log = readTaskLog(['INFO: starting new backup job: vzdump 100 --storage far'], true)
   const tasks = [task('vzdump', 'pve1', '100', { endS: NOW_S - 9, status: 'OK', log })]
-  expect(look(none, { tasks }).observations[0]?.sentence).toContain('although Proxmox VE reported a good backup')
+  expect(look(none, { tasks }).observations[0]?.sentence).toContain('although Proxmox VE reported a successful backup')
 })
 
 test('a guest with old snapshots that joins a job again gets time for its next backup', () => {

@@ -93,7 +93,7 @@ export const snapshots: Reading<Snapshots> = {
     for (const model of clusters) {
       if (!isReadable(model)) {
         const isRefused = model.backups !== undefined && model.backups.value.serverStorages === undefined
-        const why = isRefused ? `The storages of cluster ${model.cluster} cannot be read.` : undefined
+        const why = isRefused ? `Could not fetch the storage configuration from cluster ${model.cluster}.` : undefined
         gaps.push({ prefix: `${model.cluster}/`, why })
         continue
       }
@@ -114,7 +114,7 @@ export const snapshots: Reading<Snapshots> = {
     }
     if (clusters.length > 0 && gaps.length === 0 && matched === 0 && server.storages?.length !== 0) {
       const why =
-        'No storage of a cluster points to this server. Name them under `storages`, or set `storages: []` if it only holds copies.'
+        'No cluster storage points to this server. List the storages that use it under `storages`, or set `storages: []` if the server only keeps copies.'
       gaps.push({ prefix: '', why })
     }
     const lastListedS = ({ guest, version }: (typeof found)[number]) =>
@@ -125,7 +125,7 @@ export const snapshots: Reading<Snapshots> = {
       if (listed === undefined)
         gaps.push({
           prefix: each.guest.subject,
-          why: `The snapshots of ${guestTitle(each.guest.guest)} cannot be listed.`,
+          why: `Could not list the snapshots of ${guestTitle(each.guest.guest)}.`,
         })
       else each.guest = { ...each.guest, newestS: listed.newestS, listed: { ...listed, atS, version: each.version } }
     }
@@ -197,7 +197,8 @@ const SNAPSHOT_OVERDUE: Threshold = {
   unit: 'duration',
   default: 30 * HOUR,
   per: ['storage', 'guest'],
-  describe: 'How much older than the interval of its job the newest snapshot of a guest on a Backup Server may be.',
+  describe:
+    'Alert when a guest’s newest snapshot on a Backup Server is older than the backup interval plus this grace period.',
 }
 
 /**
@@ -216,11 +217,11 @@ function describeIfMissing(each: GuestSnapshots, atS: number, context: BackupSer
       ? `${guestTitle(guest)} has no snapshot on ${place}`
       : `The newest snapshot of ${guestTitle(guest)} on ${place} is from ${timeText(newestS)}`
   if (reportedS !== undefined && (newestS ?? 0) < reportedS - CLOCK_TOLERANCE_S) {
-    return `${has}, although Proxmox VE reported a good backup at ${timeText(reportedS)}.`
+    return `${has}, although Proxmox VE reported a successful backup at ${timeText(reportedS)}.`
   }
   const limitS = expected.gapS + context.threshold(SNAPSHOT_OVERDUE, { storage, guest: guest.vmid }) / 1000
   const fromS = Math.max(newestS ?? expected.sinceS, expected.isNew ? expected.sinceS : 0)
-  return atS - fromS > limitS ? `${has}, although a job should back it up there.` : undefined
+  return atS - fromS > limitS ? `${has}, although the guest is scheduled to be backed up there.` : undefined
 }
 
 /** Reports whether the guest's newest finished snapshot is known, or the guest is known to have none. */
@@ -280,7 +281,7 @@ export const serverSnapshots: BackupServerCheck = {
     PbsSnapshotOverdue: {
       severity: 'warning',
       about: LABELS,
-      means: 'A guest that a job backs up to a Backup Server has no recent snapshot there.',
+      means: 'A guest that is scheduled to be backed up to a Backup Server has no recent snapshot there.',
       firstStep: 'Back the guest up now, and check that no prune or sync job removes its new snapshots.',
       forMs: 15 * MINUTE,
       keepFiringMs: 0,
@@ -294,15 +295,15 @@ export const serverSnapshots: BackupServerCheck = {
       ),
       resolution: resolutionFor((name, { expected, guest }) =>
         expected === undefined || guest.tags.includes(NO_ALERT_TAG)
-          ? `No snapshot of ${name} is expected any more.`
+          ? `Snapshots of ${name} are no longer expected.`
           : `${name} has a recent snapshot.`,
       ),
     },
     PbsVerificationFailed: {
       severity: 'critical',
       about: LABELS,
-      means: 'A snapshot of an existing guest has failed its verification, and cannot be restored completely.',
-      firstStep: 'Back the guest up now, then check the disks of the datastore.',
+      means: 'A snapshot of an existing guest failed verification and cannot be fully restored.',
+      firstStep: 'Back the guest up now, then check the datastore’s disks.',
       forMs: 0,
       keepFiringMs: 0,
       summary: (_, { vmid, server }) => `A backup of guest ${vmid} on ${server} is damaged`,
@@ -312,12 +313,12 @@ export const serverSnapshots: BackupServerCheck = {
           if (listed === undefined || failedS === undefined) return undefined
           const good =
             listed.verifiedS === undefined
-              ? 'None is verified as good.'
-              : `The newest good one is from ${timeText(listed.verifiedS)}.`
-          return `Verification failed for ${count(listed.failedS.length, 'snapshot')} of ${guestTitle(guest)} on ${context.source} (storage ${storage}), most recently that of ${timeText(failedS)}. ${good}`
+              ? 'No snapshot has passed verification.'
+              : `The newest verified snapshot is from ${timeText(listed.verifiedS)}.`
+          return `Verification failed for ${count(listed.failedS.length, 'snapshot')} of ${guestTitle(guest)} on ${context.source} (storage ${storage}). The newest damaged snapshot is from ${timeText(failedS)}. ${good}`
         }),
       isKnown: isKnownWhen(({ listed, count }) => listed !== undefined || count === 0),
-      resolution: resolutionFor((name) => `${name} has no damaged snapshot any more.`),
+      resolution: resolutionFor((name) => `${name} no longer has any damaged snapshots.`),
     },
   },
   unwatched(context) {
@@ -332,13 +333,13 @@ export const serverSnapshots: BackupServerCheck = {
   applies: (context) => context.known(snapshots).some(({ value }) => value.guests.length + value.gaps.length > 0),
   metrics: {
     proxmox_watchdog_pbs_snapshot_timestamp_seconds: {
-      help: 'The time of the newest finished snapshot of a guest, or 0 if it has none.',
+      help: 'Unix time of the guest’s newest completed snapshot, or 0 if it has none.',
       labels: LABELS,
       samples: (context) =>
         samplesOf(guestsOf(context).filter(isNewestSnapshotKnown), (each) => [labelsOf(each), each.newestS ?? 0]),
     },
     proxmox_watchdog_pbs_snapshots_damaged: {
-      help: 'Number of snapshots of a guest that failed their verification.',
+      help: 'Number of the guest’s snapshots that failed verification.',
       labels: LABELS,
       samples: (context) => samplesOf(guestsOf(context), (each) => [labelsOf(each), each.listed?.failedS.length]),
     },

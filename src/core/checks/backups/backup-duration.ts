@@ -12,7 +12,8 @@ const BACKUP_DURATION: Threshold = {
   unit: 'duration',
   default: 6 * HOUR,
   per: ['node'],
-  describe: 'How long a backup task may run. Twice the longest recent good run on its node is always allowed.',
+  describe:
+    'How long a backup task may run before PveBackupRunningLong fires. The limit is always at least twice as long as the node’s longest recent successful backup.',
 }
 
 /** Returns the oldest running backup task of a node. Any later tasks are waiting for the lock that this one holds. */
@@ -30,9 +31,9 @@ function findLongBackup(context: ClusterContext, node: string): Finding[] {
   const locked = context.model.guests.find((guest) => guest.node === node && guest.lock === 'backup')
   const sentences = [
     `A backup on ${node} has been running since ${localTime(context, node, task.startS)}.`,
-    good.length > 0 && `The longest recent one took ${durationText(longestMs)}.`,
-    locked && `It is working on ${guestTitle(locked)}.`,
-    'No other backup can run on this node until it ends.',
+    good.length > 0 && `The longest recent backup took ${durationText(longestMs)}.`,
+    locked && `It is currently backing up ${guestTitle(locked)}.`,
+    'No other backup can run on this node until this one finishes.',
   ]
   return [{ subject: node, sentence: sentences.filter(Boolean).join(' '), episode: task.upid }]
 }
@@ -48,7 +49,7 @@ export const backupDuration: Check = {
       severity: 'warning',
       about: 'node',
       means: 'A backup task has been running for far longer than usual.',
-      firstStep: 'Open the task’s log. If it makes no progress, check the backup storage and stop the task.',
+      firstStep: 'Open the task log. If the backup is not making progress, check the backup storage and stop the task.',
       forMs: 5 * MINUTE,
       keepFiringMs: 0,
       summary: (what) => `A backup on ${what} is taking too long`,
@@ -61,12 +62,12 @@ export const backupDuration: Check = {
         model.trusted &&
         model.sections.tasks?.fresh === true &&
         !model.nodes.some(({ name, online }) => name === subject && online !== true),
-      resolution: nodeResolutionMessage(({ name }) => `No backup on ${name} is taking too long any more.`),
+      resolution: nodeResolutionMessage(({ name }) => `${name} no longer has a long-running backup.`),
     },
   },
   metrics: {
     proxmox_watchdog_cluster_backup_running_seconds: {
-      help: 'Seconds for which the oldest running backup task of a node has run, or 0 if none is running.',
+      help: 'How long the oldest active backup task on the node has been running, in seconds, or 0 if none is running.',
       labels: ['node'],
       samples: (context) =>
         samplesOf(context.model.sections.tasks?.fresh === true ? context.model.nodes : [], ({ name }) => {

@@ -99,7 +99,7 @@ const backupFailed: CheckAlert = {
   severity: 'warning',
   about: 'guest-or-node',
   means: 'The last backup of a guest to one of its storages, or the last backup job on a node, failed.',
-  firstStep: 'Read the log of the backup task.',
+  firstStep: 'Check the backup task log.',
   forMs: 0,
   keepFiringMs: 0,
   summary: (what) => `The last backup of ${what} failed`,
@@ -144,9 +144,10 @@ const backupFailed: CheckAlert = {
     }
     return guestResolutionMessage((name, { vmid, backupJob }) => {
       if (ledgerOf(context).byGuest.get(vmid)?.[0]?.ok === true) return `The last backup of ${name} succeeded.`
-      if (backupJob === 'disabled') return `The backup jobs of ${name} are disabled.`
-      if (backupJob === 'enabled') return `No job repeats the failed backup of ${name}, which is more than a day old.`
-      return `${name} is in no backup job, and its failed backup is more than a day old.`
+      if (backupJob === 'disabled') return `The backup jobs for ${name} are disabled.`
+      if (backupJob === 'enabled')
+        return `The failed backup of ${name} is more than a day old, and no job is scheduled to retry it.`
+      return `${name} is not in any backup job, and its failed backup is more than a day old.`
     })(subject, context)
   },
 }
@@ -159,7 +160,7 @@ const notBackedUp: CheckAlert = {
   severity: 'warning',
   about: 'guest',
   means:
-    'A guest is not in any enabled backup job, or no job is enabled at all. Templates, guests that a job leaves out by name and those tagged `no-alert` are exempt.',
+    'A guest is not in any enabled backup job, or no job is enabled at all. Templates, guests that a job explicitly excludes and guests tagged `no-alert` are exempt.',
   firstStep: 'Add the guest to a backup job, or tag it no-alert.',
   forMs: HOUR,
   keepFiringMs: 0,
@@ -170,7 +171,7 @@ const notBackedUp: CheckAlert = {
     if (without.length === 0) return []
     // If no job is enabled at all, report that once instead of once per guest.
     if (!backups.value.jobs.some(({ enabled }) => enabled)) {
-      return [{ subject: '', sentence: 'No backup job is enabled, so no guest is backed up.' }]
+      return [{ subject: '', sentence: 'No backup job is enabled, so no guests are being backed up.' }]
     }
     return without.map((guest) => ({
       subject: guest.id,
@@ -180,10 +181,11 @@ const notBackedUp: CheckAlert = {
   isKnown: ({ model: { backups, trusted } }) => trusted && backups?.fresh === true,
   resolution(subject, context) {
     const isAnyEnabled = context.model.backups?.value.jobs.some(({ enabled }) => enabled) === true
-    if (subject === '') return isAnyEnabled ? 'A backup job is enabled.' : 'No guest needs a backup any more.'
+    if (subject === '')
+      return isAnyEnabled ? 'A backup job is now enabled.' : 'There are no longer any guests that need a backup.'
     const isStillUncovered = findGuestById(context.model, subject)?.backedUp === false
     return isStillUncovered
-      ? 'No backup job is enabled, so this alert is replaced by a single alert for all guests.'
+      ? 'No backup job is enabled, so this alert has been replaced by a single alert for all guests.'
       : describeBackupCoverageResolution(subject, context)
   },
 }

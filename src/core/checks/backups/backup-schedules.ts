@@ -21,7 +21,7 @@ function describeDueTime({ guest: { node }, miss: { dueS, ownCause } }: MissedDu
   const due = ` It was last due at ${localTime(context, node, dueS)}`
   if (ownCause !== undefined) return `${due}, when ${ownCause}.`
   const bootedS = context.boots[node]?.bootedS ?? 0
-  return bootedS > dueS ? `${due}, and ${node} has booted since, so it may have been off then.` : `${due}.`
+  return bootedS > dueS ? `${due}, and ${node} has booted since then, so it may have been off at the time.` : `${due}.`
 }
 
 function describeMissedJob(duties: readonly MissedDuty[], first: MissedDuty, context: ClusterContext): string {
@@ -29,7 +29,7 @@ function describeMissedJob(duties: readonly MissedDuty[], first: MissedDuty, con
   const run = ledgerOf(context).runs.find((each) => each.node === guest.node && mayBeRunOf(job, each))
   const what =
     run === undefined
-      ? `has never run on ${guest.node}, as far as its task history goes back`
+      ? `has never run on ${guest.node}, according to the available task history`
       : `has not run on ${guest.node} since ${localTime(context, guest.node, run.startS)}`
   const names = shortList(duties.map((duty) => guestTitle(duty.guest)))
   return `Backup job ${jobName(job)} ${what}.${describeDueTime(first, context)} Not backed up: ${names}.`
@@ -38,8 +38,8 @@ function describeMissedJob(duties: readonly MissedDuty[], first: MissedDuty, con
 /** Explains the missing backup of one guest. */
 export function describeMissedBackup(duty: MissedDuty, context: ClusterContext): string {
   const { job, guest, lastGood, miss } = duty
-  const since = lastGood && `has had no backup since ${localTime(context, guest.node, lastGood.endS)}`
-  const why = miss.hasJobRun ? `ran on ${guest.node} without it` : `did not run on ${guest.node}`
+  const since = lastGood && `has not been backed up since ${localTime(context, guest.node, lastGood.endS)}`
+  const why = miss.hasJobRun ? `ran on ${guest.node} but skipped this guest` : `did not run on ${guest.node}`
   return `${guestTitle(guest)} ${since ?? 'has no backup on record'}: job ${jobName(job)} ${why}.${describeDueTime(duty, context)}`
 }
 
@@ -66,9 +66,9 @@ function areBackupStatesKnown(subjectOf: (duty: Duty) => string): NonNullable<Ch
 function describeJobResolution(subject: string, context: ClusterContext): string {
   const [id, node] = subject.split('/')
   const states = new Set(dutiesOf(context).flatMap((duty) => (jobSubjectOf(duty) === subject ? duty.state : [])))
-  if (states.size === 0) return `Backup job ${id} is disabled, was removed, or has no guests on ${node} any more.`
-  if (states.has('overdue')) return `Another alert now reports the backups that job ${id} has missed on ${node}.`
-  if (states.has('failed')) return `Backup job ${id} has run on ${node} again, but it failed.`
+  if (states.size === 0) return `Backup job ${id} is disabled, was removed, or no longer has any guests on ${node}.`
+  if (states.has('overdue')) return `The backups that job ${id} missed on ${node} are now covered by another alert.`
+  if (states.has('failed')) return `Backup job ${id} ran again on ${node}, but it failed.`
   return `The backups of job ${id} on ${node} are up to date.`
 }
 
@@ -77,7 +77,7 @@ const jobOverdue: CheckAlert = {
   about: ['backup_job', 'node'],
   means: 'An enabled backup job has not run on a node at its scheduled time, or has never run.',
   firstStep:
-    'Run the job now under Datacenter > Backup. Then check that the node is on at that time and that pvescheduler runs.',
+    'Run the job now under Datacenter > Backup. Then check that the node is powered on at the scheduled time and that pvescheduler is running.',
   forMs: 5 * MINUTE,
   keepFiringMs: 0,
   expectedInPowerFailure: true,
@@ -96,7 +96,7 @@ const guestOverdue: CheckAlert = {
   severity: 'warning',
   about: 'guest',
   means: 'A guest has missed its backup although the job ran, for example because it was on a node that was off.',
-  firstStep: 'Back the guest up now, and read the log of the job’s last task.',
+  firstStep: 'Back the guest up now, and check the job’s latest task log.',
   forMs: 5 * MINUTE,
   keepFiringMs: 0,
   expectedInPowerFailure: true,
@@ -116,7 +116,7 @@ const guestOverdue: CheckAlert = {
     const states = new Set(dutiesOf(context).flatMap(({ guest, state }) => (guest.id === subject ? state : [])))
     return guestResolutionMessage((name) => {
       if (states.has('failed')) return `A backup of ${name} was attempted again, but it failed.`
-      return states.has('ok') ? `${name} has been backed up.` : `No backup of ${name} is expected now.`
+      return states.has('ok') ? `${name} has been backed up.` : `No backup of ${name} is currently due.`
     })(subject, context)
   },
 }
@@ -125,8 +125,8 @@ const skipped: CheckAlert = {
   severity: 'info',
   about: ['backup_job', 'node'],
   means:
-    'Proxmox skipped a backup because the watchdog had power-cycled, rebooted or shut down the node. After a day it counts as overdue.',
-  firstStep: 'Run the job now, or turn on its option "Repeat missed" so that Proxmox catches up by itself.',
+    'Proxmox skipped a backup because the watchdog had power-cycled, rebooted or shut down the node. After a day, the backup is reported as overdue.',
+  firstStep: 'Run the job now, or enable its "Repeat missed" option so that Proxmox catches up automatically.',
   forMs: 5 * MINUTE,
   keepFiringMs: 0,
   expectedInPowerFailure: true,
@@ -144,7 +144,7 @@ const skipped: CheckAlert = {
     const [id] = subject.split('/')
     return missedDutiesOf(context).some(({ job }) => job.id === id)
       ? `Backup job ${id} is now reported as overdue.`
-      : `No backup of job ${id} is missing any more.`
+      : `Backup job ${id} no longer has any missing backups.`
   },
 }
 
@@ -164,7 +164,7 @@ export const backupSchedules: Check = {
     })),
   metrics: {
     proxmox_watchdog_cluster_backup_missing_guests: {
-      help: 'Number of guests on a node that lack the backup that a job should have made by now.',
+      help: 'Number of guests on a node that are missing a scheduled backup from this job.',
       labels: ['backup_job', 'node'],
       samples: (context) =>
         samplesOf([...Map.groupBy(dutiesOf(context), jobSubjectOf).values()], (duties) => [

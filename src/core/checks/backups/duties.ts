@@ -14,7 +14,7 @@ export const BACKUP_OVERDUE: Threshold = {
   unit: 'duration',
   default: 2 * HOUR,
   per: ['node', 'storage', 'guest'],
-  describe: 'How long after its scheduled time a backup that has not begun counts as overdue.',
+  describe: 'How late a scheduled backup may start before it is reported as overdue.',
 }
 
 /**
@@ -114,7 +114,7 @@ export const dutiesOf = memoized((context: ClusterContext): readonly Duty[] => {
       const slot = slotAt(node, graceS)
       const isMet = (due: Slot | undefined) => last !== undefined && last.startS >= (due?.fromS ?? 0)
       if (job.schedule !== undefined && calendarOf(job) === undefined) {
-        return duty('unknown', undefined, `The schedule "${job.schedule}" of job ${job.id} is not understood.`)
+        return duty('unknown', undefined, `Could not parse the schedule "${job.schedule}" for job ${job.id}.`)
       }
       if (isMet(slot)) return duty(last?.ok === true ? 'ok' : 'failed')
       const history = historyOf(context, node)
@@ -130,7 +130,7 @@ export const dutiesOf = memoized((context: ClusterContext): readonly Duty[] => {
       const verdict = whyNotBackedUp(slot, guest, existed)
       if (verdict === 'failed' || verdict === 'waiting') return duty(verdict)
       if (verdict === 'unread') {
-        return duty('unknown', undefined, online.has(node) ? 'The log of a backup task cannot be read.' : undefined)
+        return duty('unknown', undefined, online.has(node) ? 'Could not fetch a backup task log.' : undefined)
       }
       if (last === undefined && verdict === 'not-run' && history.fromS > slot.dueS) return duty('unknown')
 

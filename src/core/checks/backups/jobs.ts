@@ -54,7 +54,7 @@ export const jobKeyOf = ({ id, schedule, storage }: BackupJob) => `${id} ${stora
  */
 export const jobMembers: Reading<JobMembers> = {
   name: 'backup-job-members',
-  what: 'the changes of backup jobs',
+  what: 'the backup job changes',
   per: 'source',
   everyMs: MINUTE,
   isStored: true,

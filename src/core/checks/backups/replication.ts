@@ -35,7 +35,7 @@ const replicationFailed: CheckAlert = {
   severity: 'warning',
   about: 'job',
   means: 'A replication job failed when it last ran.',
-  firstStep: 'Read the log of the replication job.',
+  firstStep: 'Check the replication job’s log.',
   forMs: 5 * MINUTE,
   keepFiringMs: 0,
   expectedInPowerFailure: true,
@@ -45,7 +45,7 @@ const replicationFailed: CheckAlert = {
       .filter(({ failures, error }) => failures > 0 || error !== undefined)
       .map((job) => ({
         subject: job.id,
-        sentence: `Replication job ${job.id} of ${replicatedGuestName(job, context)} from ${job.source} to ${job.target} failed${job.error === undefined ? '.' : `: ${job.error}`}`,
+        sentence: `Replication job ${job.id} for ${replicatedGuestName(job, context)} from ${job.source} to ${job.target} failed${job.error === undefined ? '.' : `: ${job.error}`}`,
         suppressedBy:
           whyNotReplicated(job, context.model, context.clues.nodesExpectedDown) ??
           rebootSuppressionReason(job, context),
@@ -98,7 +98,7 @@ const replicationStale: CheckAlert = {
       })
       .map((job) => ({
         subject: job.id,
-        sentence: `Replication job ${job.id} of ${replicatedGuestName(job, context)} to ${job.target} is overdue: ${job.lastSyncS === 0 ? 'it has never succeeded' : 'the last sync was more than three intervals ago'}.`,
+        sentence: `Replication job ${job.id} for ${replicatedGuestName(job, context)} to ${job.target} is overdue: ${job.lastSyncS === 0 ? 'it has never succeeded' : 'the last sync was more than three intervals ago'}.`,
         suppressedBy:
           whyNotReplicated(job, context.model, context.clues.nodesExpectedDown) ??
           rebootSuppressionReason(job, context) ??

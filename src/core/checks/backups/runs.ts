@@ -44,7 +44,7 @@ const QUARTER_HOUR_S = 900
  */
 export const backupHistory: Reading<BackupHistory> = {
   name: 'backup-history',
-  what: 'the past backups',
+  what: 'the backup history',
   per: 'node',
   everyMs: 10 * MINUTE,
   needs: [{ path: '/nodes', anyOf: ['Sys.Audit'], below: true }],

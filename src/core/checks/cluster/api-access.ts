@@ -7,10 +7,10 @@ const apiUnreadable: CheckAlert = {
   severity: 'warning',
   about: 'node',
   means: 'A node rejects the API token or denies access to some data, or another server responds at its address.',
-  firstStep: '`proxmox-watchdog proxmox check` shows what is missing.',
+  firstStep: 'Run `proxmox-watchdog proxmox check` to see what is missing.',
   forMs: 2 * MINUTE,
   keepFiringMs: MINUTE,
-  summary: (what) => `The API of ${what} cannot be read in full`,
+  summary: (what) => `Some API requests to ${what} are failing`,
   failing({ model }) {
     const endpoints = Object.entries(model.unreached)
       .filter(([, { code }]) => PERSISTENT_FAILURES.has(code))
@@ -35,12 +35,12 @@ const apiUnreadable: CheckAlert = {
     // If the node is unreachable, it is unknown whether it would deny access.
     return node.standing === 'fresh' || node.standing === 'no-quorum'
   },
-  resolution: (subject) => `The API of ${subject} can be read again.`,
+  resolution: (subject) => `API access to ${subject} is working again.`,
 }
 
 export const apiAccess: Check = {
   name: 'api-access',
-  title: 'Access to the API',
+  title: 'API access',
   area: 'cluster',
   alerts: { PveApiUnreadable: apiUnreadable },
 }

@@ -15,7 +15,7 @@ const usesHa = (model: ClusterModel | undefined) => (model?.ha?.value.services.l
 
 const clusterSettings: Reading<ClusterSettings> = {
   name: 'cluster-settings',
-  what: 'the HA rules and the storage definitions',
+  what: 'the HA rules and storage definitions',
   per: 'source',
   everyMs: EVERY_MS,
   needs: [CLUSTER, { path: '/storage', anyOf: ['Datastore.Audit'], below: true }],
@@ -101,7 +101,7 @@ const mappings: Reading<Mappings> = {
 
 const cephLayout: Reading<CephLayout & { readonly at: At }> = {
   name: 'ceph-layout',
-  what: 'the monitors, OSDs and pools of Ceph',
+  what: 'the Ceph monitors, OSDs and pools',
   per: 'source',
   everyMs: FEATURE_POLL_MS,
   maxAgeMs: EVERY_MS,

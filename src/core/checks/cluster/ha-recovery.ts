@@ -48,7 +48,7 @@ function storageOutageReason({ model }: ClusterContext, { needs = [] }: GuestMod
 
 export const haRecovery: Check = {
   name: 'ha-recovery',
-  title: 'Recovery of HA guests',
+  title: 'HA guest recovery',
   area: 'cluster',
   sections: ['ha', 'resources'],
   readings: FAILOVER_READINGS,
@@ -57,16 +57,17 @@ export const haRecovery: Check = {
     PveHaUnrecoverable: {
       severity: 'warning',
       about: 'guest',
-      means: 'HA could not restart a guest on another node if its node failed, for example because its disk is local.',
+      means:
+        'If a guest’s node failed, HA would be unable to restart the guest elsewhere, for example because it has a local disk.',
       firstStep: 'Run proxmox-watchdog what-if to see what else a failure would affect.',
       forMs: 30 * MINUTE,
       keepFiringMs: 10 * MINUTE,
       expectedInPowerFailure: true,
-      summary: (what) => `HA could not restart ${what} after a node failure`,
+      summary: (what) => `HA would be unable to restart ${what} if its node failed`,
       failing: (context) =>
         unrecoverableGuests(context).map((failover) => ({
           subject: failover.guest.id,
-          sentence: `If ${failover.guest.node} fails, HA cannot restart ${guestTitle(failover.guest)}: ${whyNotRestarted(failover)}.`,
+          sentence: `If ${failover.guest.node} fails, HA will not be able to restart ${guestTitle(failover.guest)}: ${whyNotRestarted(failover)}.`,
           suppressedBy: nodeAbsenceReason(context) ?? storageOutageReason(context, failover.guest),
         })),
       isKnown: (context, id) =>
@@ -75,8 +76,8 @@ export const haRecovery: Check = {
         !failoversIn(context).some(({ guest, outcome }) => guest.id === id && outcome === 'unread'),
       resolution: guestResolutionMessage((_, guest) =>
         isManagedByHa(guest) && guest.ha?.requestState === 'started'
-          ? `No known obstacle keeps HA from restarting ${guestTitle(guest)} on another node any more.`
-          : `HA is no longer asked to keep ${guestTitle(guest)} running.`,
+          ? `HA should now be able to restart ${guestTitle(guest)} on another node.`
+          : `HA is no longer configured to keep ${guestTitle(guest)} running.`,
       ),
     },
   },

@@ -7,8 +7,8 @@ it.each([
   ['started', false, undefined],
   ['freeze', true, undefined],
   ['recovery', false, 'No node is available to recover it on.'],
-  ['limbo', false, 'Its HA state is limbo, which the watchdog does not know.'],
-  ['started', true, 'The HA resource manager (pve-ha-lrm) of pve1 has stopped reporting.'],
+  ['limbo', false, 'Its HA state is limbo, which the watchdog does not recognize.'],
+  ['started', true, 'The HA resource manager (pve-ha-lrm) on pve1 has stopped reporting.'],
 ])('an HA service in the state %s is reported if HA cannot manage it (dead LRM: %s)', (state, dead, why) => {
   const ha = { services: [{ sid: 'vm:100', node: 'pve1', state }], lrms: [lrm('pve1', 'active', dead)] }
   const { observations } = judge(highAvailability, { cluster: { guests: [guest(100, 'pve1')], ha } })

@@ -26,8 +26,8 @@ function guestIdOfHaService(sid: string): string {
 const haError: CheckAlert = {
   severity: 'critical',
   about: 'guest',
-  means: 'HA has given up on a service: the service stays unmanaged until an operator intervenes.',
-  firstStep: 'Fix the cause, then set its HA state to disabled and back to started.',
+  means: 'HA has given up on a service, which will remain unmanaged until an operator intervenes.',
+  firstStep: 'Fix the cause, then set the guest’s HA state to disabled and back to started.',
   forMs: MINUTE,
   keepFiringMs: 0,
   summary: (what) => `HA has given up on ${what}`,
@@ -46,8 +46,8 @@ const haError: CheckAlert = {
 const haFence: CheckAlert = {
   severity: 'critical',
   about: 'node',
-  means: 'HA is fencing a node: its services start on other nodes once the node is known to be down.',
-  firstStep: 'Wait for HA to recover the guests, and do not start them by hand.',
+  means: 'HA is fencing a node. Its services will start on other nodes once it is confirmed to be down.',
+  firstStep: 'Wait for HA to recover the guests, and do not start them manually.',
   forMs: 0,
   keepFiringMs: 0,
   summary: (what) => `HA is fencing ${what}`,
@@ -78,17 +78,17 @@ const EXPECTED_STATES = new Set([...SERVICE_STATES.filter((state) => state !== '
 /** Explains why HA does not act on a service, or returns undefined if it does. */
 function whyStuck({ state, node }: HaService, { model }: ClusterContext): string | undefined {
   if (state === 'recovery') return 'No node is available to recover it on.'
-  if (!EXPECTED_STATES.has(state)) return `Its HA state is ${state}, which the watchdog does not know.`
+  if (!EXPECTED_STATES.has(state)) return `Its HA state is ${state}, which the watchdog does not recognize.`
   const owner = findNodeByName(model, node)
   const isUnattended = state === 'started' && owner?.online === true && owner.lrm?.dead === true
-  return isUnattended ? `The HA resource manager (pve-ha-lrm) of ${node} has stopped reporting.` : undefined
+  return isUnattended ? `The HA resource manager (pve-ha-lrm) on ${node} has stopped reporting.` : undefined
 }
 
 const haStuck: CheckAlert = {
   severity: 'warning',
   about: 'guest',
   means:
-    'HA cannot manage a guest: no node is available for it, its state is unknown, or the resource manager of its node has stopped reporting.',
+    'HA cannot manage a guest: no node is available for it, its state is unknown, or the resource manager on its node has stopped reporting.',
   firstStep: 'Run ha-manager status on a node.',
   forMs: 10 * MINUTE,
   keepFiringMs: MINUTE,
@@ -116,7 +116,7 @@ const fenceCountdown: CheckAlert = {
   severity: 'critical',
   about: 'node',
   means: 'According to its journal, a node is about to be reset by its watchdog.',
-  firstStep: 'Check the cluster network at once.',
+  firstStep: 'Check the cluster network immediately.',
   forMs: 0,
   keepFiringMs: 0,
   summary: (what) => `${what} is about to be reset by its watchdog`,

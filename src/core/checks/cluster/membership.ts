@@ -24,7 +24,7 @@ const nodeJoined: CheckAlert = {
   severity: 'warning',
   about: 'node',
   means:
-    'A node has joined the cluster, and is neither a host nor an endpoint in the configuration, so the watchdog does not protect it.',
+    'A node has joined the cluster but is not configured as a host or an endpoint, so the watchdog does not protect it.',
   firstStep: 'Run proxmox-watchdog setup proxmox to add it.',
   forMs: 15 * MINUTE,
   keepFiringMs: 0,
@@ -36,8 +36,8 @@ const nodeJoined: CheckAlert = {
     const hasHosts = withoutHost.length < members.length
     const missing = hasHosts || endpoints.length > 1 ? withoutEndpoint.filter((node) => withoutHost.includes(node)) : []
     const effect = hasHosts
-      ? 'is not in the configuration. The watchdog does not probe it, recover it, or shut it down in a power failure'
-      : 'has no endpoint in the configuration, so it is only partly watched'
+      ? 'is not in the configuration. The watchdog will not probe it, recover it, or shut it down during a power failure'
+      : 'has no endpoint in the configuration, so it is only partially monitored'
     return missing.map((node) => ({
       subject: node,
       sentence: `${node} is a member of cluster ${context.source}, but ${effect}.`,
@@ -84,7 +84,7 @@ const nodeLeft: CheckAlert = {
     return [...new Set([...hosts.map(({ name }) => name), ...others.flatMap(({ node }) => node ?? [])])].map(
       (name) => ({
         subject: name,
-        sentence: `${name} is not a member of cluster ${context.source} any more, but is still in the configuration.`,
+        sentence: `${name} is no longer a member of cluster ${context.source}, but is still in the configuration.`,
       }),
     )
   },

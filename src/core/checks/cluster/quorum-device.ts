@@ -6,11 +6,11 @@ const CLUSTER_SUBJECT = ''
 const qdeviceDown: CheckAlert = {
   severity: 'warning',
   about: 'cluster',
-  means: 'The QDevice is not voting. The cluster still has quorum, but survives fewer failures.',
-  firstStep: 'Check that the QDevice host is reachable and runs corosync-qnetd.',
+  means: 'The QDevice is not voting. The cluster still has quorum, but can tolerate fewer failures.',
+  firstStep: 'Check that the QDevice host is reachable and that corosync-qnetd is running.',
   forMs: MINUTE,
   keepFiringMs: MINUTE,
-  summary: (what) => `The QDevice of ${what} is not voting`,
+  summary: (what) => `The QDevice for ${what} is not voting`,
   failing(context) {
     const { qdevice, trusted, margin } = context.model
     if (!trusted || qdevice?.fresh !== true || qdevice.value.state !== 'failed') return []
@@ -48,7 +48,7 @@ export const qdevice: Check = {
       ? [
           {
             what: 'the QDevice',
-            why: `${qdevice.node} reports a state that the watchdog does not know: ${withoutPollTime(qdevice.value.words)}.`,
+            why: `${qdevice.node} reports an unrecognized QDevice state: ${withoutPollTime(qdevice.value.words)}.`,
           },
         ]
       : [],

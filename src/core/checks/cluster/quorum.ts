@@ -12,7 +12,7 @@ const CLUSTER_SUBJECT = ''
 const quorumLost: CheckAlert = {
   severity: 'critical',
   about: 'node',
-  means: 'A node, or the whole cluster, has lost quorum: nodes with active HA will be reset by their watchdogs.',
+  means: 'A node, or the whole cluster, has lost quorum. Nodes with active HA will be reset by their watchdogs.',
   firstStep: 'Check the network between the nodes, and run pvecm status on each.',
   forMs: 15 * SECOND,
   keepFiringMs: MINUTE,
@@ -26,7 +26,7 @@ const quorumLost: CheckAlert = {
       return [
         {
           subject: CLUSTER_SUBJECT,
-          sentence: `Cluster ${model.cluster} has no quorum, according to ${who}. Nothing can be changed or started, and nodes with active HA reset themselves.`,
+          sentence: `Cluster ${model.cluster} has no quorum, according to ${who}. Nothing can be changed or started, and nodes with active HA will reset themselves.`,
           suppressedBy: without.every(({ node }) => hasJustBooted(model, node))
             ? 'The nodes have just booted.'
             : undefined,
@@ -54,14 +54,14 @@ const quorumLost: CheckAlert = {
 
 function describePeersSeen(node: string, sees: readonly string[]): string {
   const others = sees.filter((each) => each !== node)
-  return others.length === 0 ? 'it sees no other node' : `it sees only ${list(others)}`
+  return others.length === 0 ? 'it cannot see any other nodes' : `it sees only ${list(others)}`
 }
 
 function describeFenceRisk({ nodes }: ClusterModel, node: string): string {
   const active = nodes.find(({ name }) => name === node)?.lrm?.watchdog === 'active'
   return active
-    ? 'HA is active on it: unless it regains quorum within a minute, its watchdog resets it.'
-    : 'If HA is active on it, its watchdog resets it.'
+    ? 'HA is active on this node, so its watchdog will reset it unless it regains quorum within a minute.'
+    : 'If HA is active on this node, its watchdog will reset it.'
 }
 
 /** Reports whether a node is offline and not responding. A separate alert covers that case. */
@@ -96,7 +96,7 @@ const zeroMargin: CheckAlert = {
     return [
       {
         subject: CLUSTER_SUBJECT,
-        sentence: `Cluster ${context.model.cluster} loses quorum if one more node fails: ${votes}.`,
+        sentence: `Cluster ${context.model.cluster} will lose quorum if one more node fails: ${votes}.`,
         // Do not alert during planned reboots, because the operator already knows that votes are missing.
         suppressedBy:
           away.length === 0 ? plannedQdeviceOutageReason(context) : reasonIfAllAbsencesPlanned(away, context),
@@ -122,8 +122,8 @@ function reasonIfAllAbsencesPlanned(away: readonly NodeModel[], context: Cluster
 const votesMissing: CheckAlert = {
   severity: 'warning',
   about: 'cluster',
-  means: 'The votes of offline nodes or of the QDevice have been missing for 15 minutes.',
-  firstStep: 'Bring the missing members back, or remove them from the cluster.',
+  means: 'Votes from offline nodes or the QDevice have been missing for 15 minutes.',
+  firstStep: 'Bring the missing members back online, or remove them from the cluster.',
   forMs: 15 * MINUTE,
   keepFiringMs: MINUTE,
   expectedInPowerFailure: true,
@@ -162,7 +162,7 @@ export const quorum: Check = {
       },
     },
     proxmox_watchdog_cluster_quorum_margin: {
-      help: 'Number of further nodes that can fail in the worst case without the cluster losing quorum.',
+      help: 'Number of additional nodes that can fail in the worst case without the cluster losing quorum.',
       labels: [],
       samples: ({ model }) => samplesOf([clusterWideMargin(model)], (margin) => [{}, margin?.survivesFailures]),
     },

@@ -9,7 +9,7 @@ const CLUSTER_SUBJECT = ''
 const viewsDisagree: CheckAlert = {
   severity: 'warning',
   about: 'cluster',
-  means: 'The nodes do not agree on who is a member, on quorum, or on the version of corosync.conf.',
+  means: 'The nodes disagree about cluster membership, quorum or the corosync.conf version.',
   firstStep: 'Run proxmox-watchdog cluster to see what each node reports.',
   forMs: MINUTE,
   keepFiringMs: MINUTE,
@@ -46,7 +46,7 @@ const staleView: CheckAlert = {
   severity: 'warning',
   about: 'node',
   means:
-    'An online node, or every node, is not reporting its view of the cluster: actions that depend on that information are blocked.',
+    'An online node is not reporting the cluster status, or no node is. Actions that depend on the status are blocked.',
   firstStep: 'Run proxmox-watchdog proxmox check to test the connection.',
   forMs: 3 * MINUTE,
   keepFiringMs: MINUTE,
@@ -61,7 +61,7 @@ const staleView: CheckAlert = {
       return [
         {
           subject: CLUSTER_SUBJECT,
-          sentence: `No node of cluster ${model.cluster} reports its status. Power cycles and other actions that depend on it are blocked.`,
+          sentence: `No node in cluster ${model.cluster} is reporting its status. Power cycles and other actions that depend on the cluster status are blocked.`,
         },
       ]
     }
@@ -71,16 +71,16 @@ const staleView: CheckAlert = {
         const onPurpose = stops[node.name] !== undefined || clues.nodesExpectedDown?.includes(node.name) === true
         return {
           subject: node.name,
-          sentence: `${node.name} is online in cluster ${model.cluster}, but its API does not report its status${whyNotResponding(node, model)}`,
+          sentence: `${node.name} is online in cluster ${model.cluster}, but its API is not reporting its status${whyNotResponding(node, model)}`,
           suppressedBy: onPurpose ? `${node.name} is being shut down on purpose.` : undefined,
         }
       })
   },
   isKnown: ({ model }, subject) => (subject === CLUSTER_SUBJECT ? hasBeenPolled(model) : model.trusted),
   resolution(subject, context) {
-    if (subject === CLUSTER_SUBJECT) return 'The cluster reports its status again.'
+    if (subject === CLUSTER_SUBJECT) return 'The cluster is reporting its status again.'
     return nodeResolutionMessage(({ name, online, standing }) => {
-      if (standing === 'fresh' || standing === 'no-quorum') return `${name} reports its status again.`
+      if (standing === 'fresh' || standing === 'no-quorum') return `${name} is reporting its status again.`
       return online === true ? `${name} is no longer polled.` : `${name} is now offline.`
     })(subject, context)
   },
@@ -107,7 +107,7 @@ function unreachableEndpointOf({ name, ip }: NodeModel, { unreached }: ClusterMo
 
 export const nodeViews: Check = {
   name: 'views',
-  title: 'Agreement between the nodes',
+  title: 'Agreement between nodes',
   area: 'cluster',
   sections: ['status'],
   alerts: { PveViewsDisagree: viewsDisagree, PveViewStale: staleView },

@@ -104,11 +104,11 @@ const MAX_REASONS = 3
 
 function describeBlindSpots(place: string, spots: readonly BlindSpot[]): string {
   const reasons = [...new Set(spots.map(({ why }) => why))].slice(0, MAX_REASONS)
-  return `The watchdog cannot check ${list([...new Set(spots.map(({ what }) => what))])} of ${place}, so a failure there would go unnoticed. ${reasons.join(' ')}`
+  return `The watchdog cannot check ${list([...new Set(spots.map(({ what }) => what))])} on ${place}, so a failure there would go unnoticed. ${reasons.join(' ')}`
 }
 
 const SOURCE_TEXTS = {
-  cluster: { prefix: 'Pve', noun: 'cluster', firstStep: 'Run proxmox-watchdog proxmox check, and look at the node.' },
+  cluster: { prefix: 'Pve', noun: 'cluster', firstStep: 'Run proxmox-watchdog proxmox check, then inspect the node.' },
   'backup-server': { prefix: 'Pbs', noun: 'Backup Server', firstStep: 'Check that the server is up and reachable.' },
 } as const
 
@@ -132,12 +132,12 @@ export function blindSpotCheck(kind: SourceKind, checks: readonly AnyCheck[]): A
   const unwatched: CheckAlert<CheckContext> = {
     severity: 'warning',
     about: 'node',
-    means: `A check of a ${noun} has not been able to read its data for half an hour. The alert says what is not watched, and why.`,
+    means: `A ${noun} check has been unable to fetch its data for half an hour. The alert explains what is not being monitored and why.`,
     firstStep,
     forMs: 30 * MINUTE,
     keepFiringMs: 5 * MINUTE,
     expectedInPowerFailure: true,
-    summary: (what) => `${what} is only partly watched`,
+    summary: (what) => `${what} is only partially monitored`,
     failing(context) {
       const spots = spotsIn(context).filter(({ forbidden, isExplained }) => !forbidden && isExplained !== true)
       return [...Map.groupBy(spots, ({ node = '' }) => node)].map(
@@ -151,30 +151,30 @@ export function blindSpotCheck(kind: SourceKind, checks: readonly AnyCheck[]): A
     isKnown: (context, subject) =>
       !spotsIn(context).some(({ node = '', forbidden }) => node === subject && !forbidden) &&
       hasTriedAll(context, subject),
-    resolution: (subject, { source }) => `The checks of ${subject || `${noun} ${source}`} can read their data again.`,
+    resolution: (subject, { source }) => `Monitoring data for ${subject || `${noun} ${source}`} is available again.`,
   }
   const privilegeMissing: CheckAlert<CheckContext> = {
     severity: 'info',
     about: 'cluster',
-    means: `The token of a ${noun} lacks a privilege that a check needs. The alert has the command that grants it.`,
-    firstStep: 'The checks start automatically once it is granted.',
+    means: `The API token for a ${noun} lacks a privilege that a check needs. The alert includes the command to grant it.`,
+    firstStep: 'Grant the privilege. The checks will then start automatically.',
     forMs: 5 * MINUTE,
     keepFiringMs: 0,
-    summary: (what) => `The token of ${what} lacks a privilege`,
+    summary: (what) => `The API token for ${what} lacks a privilege`,
     failing(context) {
       const readings = forbiddenIn(context)
       if (readings.length === 0) return []
       const needs = readings.flatMap((reading) => reading.needs)
       const privileges = [...new Set(needs.map(({ anyOf, path }) => `${anyOf[0]} on ${path}`))]
       const command = context.grantCommand?.(needs)
-      const sentence = `The watchdog may not read ${list(readings.map(({ what }) => what))} of ${noun} ${context.source}. Its token needs ${list(privileges)}.`
+      const sentence = `The watchdog does not have permission to read ${list(readings.map(({ what }) => what))} on ${noun} ${context.source}. Its token needs ${list(privileges)}.`
       return [{ subject: '', sentence: command === undefined ? sentence : `${sentence} ${command}` }]
     },
     isKnown: (context) => checks.every((check) => isDataCurrent({ ...check, sections: [] }, context)),
     resolution: () => 'The token now has the privileges that the checks need.',
   }
   return {
-    ...{ name: 'blind-spots', title: 'Data for the checks', source: kind },
+    ...{ name: 'blind-spots', title: 'Monitoring coverage', source: kind },
     area: kind === 'cluster' ? 'cluster' : 'backups',
     alerts: { [`${prefix}Unwatched`]: unwatched, [`${prefix}PrivilegeMissing`]: privilegeMissing },
   }

@@ -92,7 +92,7 @@ describe('blind spots', () => {
       {
         ...{ name: 'PveUnwatched', subject: 'home/pve1', holds: true },
         sentence:
-          'The watchdog cannot check the storage and the fans of pve1, so a failure there would go unnoticed. pve1 did not respond. pve1 returned status 500.',
+          'The watchdog cannot check the storage and the fans on pve1, so a failure there would go unnoticed. pve1 did not respond. pve1 returned status 500.',
       },
     ])
   })

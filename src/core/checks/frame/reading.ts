@@ -96,7 +96,7 @@ export function* runReading<T>(
   reading: Reading<T>,
   context: ReadContext<T>,
 ): Generator<ReadRequest, Result<{ value: T | typeof NOT_APPLICABLE }, CodedFailure<ApiFailure>>, ReadResponse> {
-  const malformed = failure('malformed-answer', `The response about ${reading.what} has an unexpected format.`)
+  const malformed = failure('malformed-answer', `Received an unexpected response when fetching ${reading.what}.`)
   try {
     const steps = reading.read(context)
     let step = steps.next()

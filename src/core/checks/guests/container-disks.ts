@@ -20,7 +20,7 @@ function diskRatio({ type, running, row }: GuestModel): number | undefined {
 const diskFull: CheckAlert = {
   severity: 'warning',
   about: 'guest',
-  means: "A container's root disk is fuller than `thresholds.containerDiskFull` allows.",
+  means: "A container's root disk usage exceeds `thresholds.containerDiskFull`.",
   firstStep: 'Delete files in the container, or enlarge its disk with pct resize.',
   forMs: 10 * MINUTE,
   keepFiringMs: 5 * MINUTE,
@@ -50,7 +50,7 @@ const diskFull: CheckAlert = {
 
 export const containerDisks: Check = {
   name: 'container-disks',
-  title: 'Disks of containers',
+  title: 'Container disks',
   area: 'guests',
   sections: ['resources'],
   thresholds: [CONTAINER_DISK_FULL],

@@ -8,7 +8,7 @@ const guestDown: CheckAlert = {
   severity: 'critical',
   about: 'guest',
   means:
-    'A guest is stopped although onboot or HA should keep it running. The tags `no-alert` and `maintenance` silence it.',
+    'A guest is stopped although it is set to start at boot or HA should keep it running. The `no-alert` and `maintenance` tags silence this alert.',
   firstStep: 'Start the guest, or tag it no-alert if it is meant to be off.',
   forMs: 3 * MINUTE,
   keepFiringMs: MINUTE,
@@ -85,7 +85,7 @@ function describeStoppedGuest(guest: GuestModel, context: ClusterContext): strin
   const why = isManagedByHa(guest) ? 'HA should keep it running' : 'it is set to start at boot'
   const locked = guest.lock === undefined ? '' : ` It is locked (${guest.lock}).`
   const wasKilled = context.open('PveGuestOomKilled').some(({ subject }) => subject === guest.id)
-  const cause = wasKilled ? ' The OOM killer killed it for lack of memory.' : ''
+  const cause = wasKilled ? ' It was killed by the OOM killer because memory ran out.' : ''
   return `${guestTitle(guest)} is stopped on ${guest.node}, although ${why}.${cause}${locked}`
 }
 
@@ -115,7 +115,7 @@ const TRANSITIONAL_HA_STATES = new Set(['migrate', 'relocate', 'recovery', 'fenc
 const maintenanceTagStale: CheckAlert = {
   severity: 'warning',
   about: 'guest',
-  means: 'A guest has had the tag `maintenance` for a day: nobody is notified if it goes down.',
+  means: 'A guest has had the `maintenance` tag for a day, so you will not be alerted if it goes down.',
   firstStep: 'Remove the tag when you are done.',
   forMs: 24 * HOUR,
   keepFiringMs: 0,
@@ -133,7 +133,7 @@ const maintenanceTagStale: CheckAlert = {
       .filter(({ tags, template }) => tags.includes('maintenance') && !template)
       .map((guest) => ({
         subject: guest.id,
-        sentence: `${guestTitle(guest)} still has the maintenance tag, so no alert fires if it goes down.`,
+        sentence: `${guestTitle(guest)} still has the maintenance tag, so you will not be alerted if it goes down.`,
       })),
   isKnown: isGuestListFresh,
   resolution: guestResolutionMessage((name, { template }) =>
@@ -143,7 +143,7 @@ const maintenanceTagStale: CheckAlert = {
 
 export const guestsRunning: Check = {
   name: 'guest-down',
-  title: 'Guests that should run',
+  title: 'Guests that should be running',
   area: 'guests',
   sections: ['resources', 'guests', 'ha'],
   alerts: { PveGuestDown: guestDown, PveGuestMaintenanceTagStale: maintenanceTagStale },
@@ -159,7 +159,7 @@ export const guestsRunning: Check = {
       .map(({ name }) => ({
         node: name,
         what: 'the guests',
-        why: `Proxmox does not know whether they are running, which usually means that pvestatd on ${name} is stuck.`,
+        why: `Proxmox does not know whether the guests are running. This usually means that pvestatd on ${name} is stuck.`,
       }))
   },
   metrics: {

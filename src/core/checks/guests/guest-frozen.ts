@@ -19,7 +19,7 @@ const GUEST_PAUSED: Threshold = {
   unit: 'duration',
   default: HOUR,
   per: ['node', 'guest'],
-  describe: 'How long a VM that a person has paused may stay paused before PveGuestFrozen fires.',
+  describe: 'How long a manually paused VM may stay paused before PveGuestFrozen fires.',
 }
 
 const PAUSE_TASKS = new Set(['qmpause', 'qmsuspend'])
@@ -47,16 +47,16 @@ function isPausedOnPurpose(guest: GuestModel, context: ClusterContext): boolean 
 
 function describeFrozenGuest(guest: GuestModel, model: ClusterModel): string {
   const { node, frozen = '', needs = [], vmid } = guest
-  const resume = `To continue it, run qm resume ${vmid}.`
+  const resume = `To resume it, run qm resume ${vmid}.`
   const pause = pauseTaskOf(guest, model)
   if (pause !== undefined)
-    return `${guestTitle(guest)} on ${node} was paused by ${pause.user}, and has not been resumed. ${resume}`
+    return `${guestTitle(guest)} on ${node} was paused by ${pause.user} and has not been resumed. ${resume}`
   const start = `${guestTitle(guest)} on ${node} is frozen (${frozen})`
   const cause = FAULTS.get(frozen)
-  if (cause === undefined) return `${start}, and no task explains it. ${resume}`
+  if (cause === undefined) return `${start}, but no task appears to have caused this. ${resume}`
   if (frozen !== 'io-error') return `${start}: ${cause}. It has to be stopped and started again.`
   const storage = needs.length === 0 ? 'its storage' : `storage ${needs.join(', ')}`
-  return `${start}: ${cause}. Once ${storage} works, run qm resume ${vmid}.`
+  return `${start}: ${cause}. Once ${storage} is working again, run qm resume ${vmid}.`
 }
 
 /**
@@ -71,15 +71,15 @@ function suppressionReason(
   const running = tasks.filter((each) => isRunning(each) && !CONSOLE_TASKS.has(each.type))
   const task = taskOnGuest(running, vmid, node)
   if (task !== undefined) return `A ${task.type} task is running on it.`
-  return sections.tasks?.fresh === true ? undefined : 'Its tasks are not known.'
+  return sections.tasks?.fresh === true ? undefined : 'The task list is unavailable.'
 }
 
 const guestFrozen: CheckAlert = {
   severity: 'critical',
   about: 'guest',
   means:
-    'QEMU has stopped executing a VM: after an I/O error, an internal error or a panic, without a task that explains it, or for longer than `thresholds.guestPaused`.',
-  firstStep: 'Look for the cause in the journal of its node first.',
+    'A VM is frozen because of an I/O error, an internal error or a kernel panic, was paused for no known reason, or has been paused for longer than `thresholds.guestPaused`.',
+  firstStep: 'First check the node’s journal for the cause.',
   forMs: MINUTE,
   keepFiringMs: MINUTE,
   expectedInPowerFailure: true,
@@ -100,7 +100,7 @@ const guestFrozen: CheckAlert = {
   resolution: guestResolutionMessage((name, guest) => {
     if (isSilenced(guest)) return `Alerts for ${name} are now silenced by a tag.`
     if (guest.frozen !== undefined) return `${name} is now paused on purpose.`
-    return guest.running === true ? `${name} is running again.` : `${name} is no longer frozen, but stopped.`
+    return guest.running === true ? `${name} is running again.` : `${name} is no longer frozen and is now stopped.`
   }),
 }
 
@@ -113,7 +113,7 @@ export const frozenGuests: Check = {
   alerts: { PveGuestFrozen: guestFrozen },
   metrics: {
     proxmox_watchdog_cluster_guest_frozen: {
-      help: 'Present, with the value 1, for each VM whose process exists but is not executing. The state is that of QEMU.',
+      help: '1 for each VM that is started but not executing; absent for other VMs. The state label is the QEMU run state.',
       labels: ['guest', 'state'],
       samples: ({ model }) =>
         samplesOf(

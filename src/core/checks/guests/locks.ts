@@ -9,8 +9,8 @@ const stuckLock: CheckAlert = {
   severity: 'warning',
   about: 'guest',
   means:
-    'A guest has been locked for half an hour although no task is running on it, so it can be neither started nor backed up.',
-  firstStep: 'The last task of the guest shows what left the lock behind.',
+    'A guest has been locked for half an hour although no task is running on it, so it cannot be started or backed up.',
+  firstStep: 'Check the guest’s last task to see what left the lock behind.',
   forMs: 30 * MINUTE,
   keepFiringMs: 0,
   // The exporter has no data on tasks, so this rule waits long enough for even a slow backup to finish.
@@ -18,8 +18,7 @@ const stuckLock: CheckAlert = {
     expr: 'pve_lock_state{state!="suspended"} == 1',
     forMs: 3 * HOUR,
     summary: '{{ $labels.id }} has been locked for three hours',
-    description:
-      '{{ $labels.id }} is locked ({{ $labels.state }}). If no task is running on it, the lock was left behind.',
+    description: '{{ $labels.id }} is locked ({{ $labels.state }}). If no task is running on it, the lock is stale.',
   },
   summary: (what) => `${what} is locked with no task running`,
   failing: (context) =>
@@ -40,7 +39,7 @@ const stuckLock: CheckAlert = {
 
 export const guestLocks: Check = {
   name: 'locks',
-  title: 'Locks of guests',
+  title: 'Guest locks',
   area: 'guests',
   sections: ['resources', 'tasks'],
   alerts: { PveGuestLockStuck: stuckLock },

@@ -64,7 +64,7 @@ function newKills(context: ClusterContext): Finding[] {
     const cause = isGlobal ? `${node} ran out of memory` : 'it reached its own memory limit'
     findings.set(id, {
       subject: id,
-      sentence: `The OOM killer of ${node} killed ${guestTitle(guest)}, because ${cause}.`,
+      sentence: `The OOM killer on ${node} killed ${guestTitle(guest)} because ${cause}.`,
     })
   }
   return [...findings.values()]
@@ -83,11 +83,11 @@ const oomKilled: CheckAlert = {
   severity: 'warning',
   about: 'guest',
   means:
-    'The kernel killed a guest for lack of memory. The alert ends when the guest has been running for ten minutes.',
-  firstStep: 'Compare the memory of the node with what its guests and the ZFS cache may use, then start the guest.',
+    'The kernel killed a guest because memory ran out. The alert resolves once the guest has been running for ten minutes.',
+  firstStep: 'Check that the node has enough memory for its guests and the ZFS cache, then start the guest.',
   forMs: 0,
   keepFiringMs: 0,
-  summary: (what) => `${what} was killed for lack of memory`,
+  summary: (what) => `${what} was killed because memory ran out`,
   failing: newKills,
   isKnown: endsWhen('PveGuestOomKilled', (context, { subject, since }) => {
     if (!isGuestListFresh(context)) return false
@@ -104,14 +104,14 @@ const oomKilled: CheckAlert = {
 
 export const oomKills: Check = {
   name: 'oom-kills',
-  title: 'Guests killed for lack of memory',
+  title: 'Out-of-memory kills',
   area: 'guests',
   sections: ['resources'],
   journals: [kills],
   alerts: { PveGuestOomKilled: oomKilled },
   metrics: {
     proxmox_watchdog_cluster_guest_oom_kill_timestamp_seconds: {
-      help: 'When the OOM killer last killed the guest or a process in it; absent if it has not since the watchdog started.',
+      help: 'Unix time at which the OOM killer last killed the guest or one of its processes; absent if this has not happened since the watchdog started.',
       labels: ['node', 'guest'],
       samples: (context) => {
         const newest = new Map(killsOf(context).map((kill) => [`${kill.node}/${kill.guest}`, kill]))

@@ -7,8 +7,8 @@ import { isGuestListFresh, nodeResolutionMessage } from '../frame/subjects.ts'
 const guestNotStarted: CheckAlert = {
   severity: 'critical',
   about: 'node',
-  means: 'Guests that are set to start with their node have not run since it booted.',
-  firstStep: 'Read the log of the task that starts all guests on that node, then start them.',
+  means: 'Guests that are set to start at boot have not started since their node booted.',
+  firstStep: 'Check the log of the node’s bulk start task, then start the guests.',
   forMs: MINUTE,
   keepFiringMs: 0,
   expectedInPowerFailure: true,
@@ -40,7 +40,7 @@ const guestNotStarted: CheckAlert = {
       onIt.every(({ running, onboot }) => running !== undefined && onboot !== undefined)
     )
   },
-  resolution: nodeResolutionMessage(({ name }) => `No guest on ${name} is still waiting to be started.`),
+  resolution: nodeResolutionMessage(({ name }) => `No more guests on ${name} are waiting to start.`),
 }
 
 export const bootStarts: Check = {

@@ -9,18 +9,18 @@ const CERTIFICATE_DAYS: Threshold = {
   unit: 'count',
   default: 12,
   per: ['node'],
-  describe: 'A certificate of a node is reported when it expires within this many days.',
+  describe: 'Alert when a node certificate expires within this many days.',
 }
 
 const certificateExpiring: CheckAlert = {
   severity: 'warning',
   about: 'node',
   means:
-    'A certificate of a node expires within 12 days (`thresholds.certificateDaysLeft`), although Proxmox renews its own certificates two weeks before they expire.',
-  firstStep: 'Renew with pvecm updatecerts or ACME.',
+    'A node certificate expires within 12 days (`thresholds.certificateDaysLeft`), although Proxmox renews its own certificates two weeks before they expire.',
+  firstStep: 'Renew the certificate with pvecm updatecerts or ACME.',
   forMs: 0,
   keepFiringMs: 0,
-  summary: (what) => `A certificate of ${what} expires soon`,
+  summary: (what) => `A certificate on ${what} expires soon`,
   failing: ({ model, threshold }) =>
     model.nodes.flatMap(({ name, certificates }) => {
       const nowS = model.at.wallMs / 1000
@@ -53,7 +53,7 @@ export const certificates: Check = {
   alerts: { PveCertificateExpiring: certificateExpiring },
   metrics: {
     proxmox_watchdog_cluster_certificate_expiry_timestamp_seconds: {
-      help: 'Unix time at which the certificate of the node expires.',
+      help: 'Unix time at which the node’s certificate expires.',
       labels: ['node', 'file'],
       samples: ({ model }) =>
         // The last known expiry is exported even if it is stale, because the certificate expires regardless.

@@ -9,17 +9,17 @@ const CLOCK_SKEW: Threshold = {
   unit: 'duration',
   default: 3 * SECOND,
   per: ['node'],
-  describe: 'How far the clock of a node may differ from those of the others.',
+  describe: 'How far a node’s clock may drift from the other nodes before PveTimeSkew fires.',
 }
 
 const timeSkew: CheckAlert = {
   severity: 'warning',
   about: 'node',
-  means: 'The clock of a node differs from those of the others.',
-  firstStep: 'Check its time service (chrony).',
+  means: 'A node’s clock is out of sync with the other nodes.',
+  firstStep: 'Check the node’s time service (chrony).',
   forMs: 5 * MINUTE,
   keepFiringMs: 5 * MINUTE,
-  summary: (what) => `The clock of ${what} is out of sync`,
+  summary: (what) => `The clock on ${what} is out of sync`,
   failing({ model, threshold }) {
     const reported = model.nodes.filter(({ clockOffsetS }) => clockOffsetS !== undefined)
     if (reported.length < 2) return []
@@ -29,7 +29,7 @@ const timeSkew: CheckAlert = {
       const off = clockOffsetS - middle
       const limitMs = threshold(CLOCK_SKEW, { node: name })
       if (Math.abs(off) * SECOND <= limitMs) return undefined
-      return `The clock of ${name} is ${off > 0 ? 'ahead of' : 'behind'} the others by more than ${durationText(limitMs)}.`
+      return `The clock on ${name} is ${off > 0 ? 'ahead of' : 'behind'} the others by more than ${durationText(limitMs)}.`
     })
   },
   isKnown: ({ model }, subject) => {
@@ -42,7 +42,7 @@ const timeSkew: CheckAlert = {
       (others.length === 0 || others.some(({ clockOffsetS }) => clockOffsetS !== undefined))
     )
   },
-  resolution: nodeResolutionMessage(({ name }) => `The clock of ${name} is back in sync with the other nodes.`),
+  resolution: nodeResolutionMessage(({ name }) => `The clock on ${name} is back in sync with the other nodes.`),
 }
 
 function median(numbers: readonly number[]): number {

@@ -15,7 +15,8 @@ const LINK_FLAPS: Threshold = {
   unit: 'count',
   default: 3,
   per: ['node'],
-  describe: 'How often a corosync link may drop and return within an hour before PveCorosyncLinkFlapping fires.',
+  describe:
+    'How many times a corosync link may go down and come back up within an hour before PveCorosyncLinkFlapping fires.',
 }
 
 /** One link from a node to one peer. `loggedMs` is the time in the journal, and `at` is when the line was received. */
@@ -128,7 +129,7 @@ function describeAffectedNodes(links: readonly NodeLink[]): string {
 }
 
 const FIRST_STEP =
-  'Run corosync-cfgtool -n on these nodes, then check the cable, switch port and network card of that link.'
+  'Run corosync-cfgtool -n on these nodes, then check the cable, switch port and network card for that link.'
 
 const linkDown: CheckAlert = {
   severity: 'warning',
@@ -158,7 +159,7 @@ const recentFlaps = ({ flaps }: Link, now: At) => flaps.filter(({ at }) => elaps
 const linkFlapping: CheckAlert = {
   severity: 'warning',
   about: ['link'],
-  means: 'A corosync link has dropped and returned more often within an hour than `thresholds.linkFlaps` allows.',
+  means: 'A corosync link has gone down and come back up more than `thresholds.linkFlaps` times within an hour.',
   firstStep: FIRST_STEP,
   forMs: 0,
   keepFiringMs: 0,
@@ -199,7 +200,7 @@ export const corosyncLinks: Check = {
         samplesOf(linksOf(context), ({ node, peer, link, isUp }) => [{ node: node.name, peer: peer.name, link }, isUp]),
     },
     proxmox_watchdog_cluster_corosync_link_flaps: {
-      help: 'How often the link from the node to the peer has dropped and returned in the last hour.',
+      help: 'Number of times the link from the node to the peer went down and came back up in the last hour.',
       labels: ['node', 'peer', 'link'],
       samples: (context) =>
         samplesOf(linksOf(context), (each) => [

@@ -7,8 +7,8 @@ const nodeOffline: CheckAlert = {
   severity: 'critical',
   about: 'node',
   means:
-    'The quorate nodes report that a node is offline. The alert waits ten minutes after an intentional reboot, and an hour after a clean shutdown.',
-  firstStep: 'Check the power and network of the node.',
+    'The quorate nodes report that a node is offline. The alert is delayed by ten minutes after an intentional reboot, and by an hour after a clean shutdown.',
+  firstStep: 'Check the node’s power and network connection.',
   forMs: MINUTE,
   keepFiringMs: MINUTE,
   expectedInPowerFailure: true,

@@ -68,11 +68,11 @@ function isMeasured(ratioOf: typeof memoryRatio): NonNullable<CheckAlert['isKnow
 const memoryHigh: CheckAlert = {
   severity: 'warning',
   about: 'node',
-  means: 'A node has used more of its memory than `thresholds.nodeMemory` allows for 20 minutes.',
+  means: 'A node’s memory usage has been above `thresholds.nodeMemory` for 20 minutes.',
   firstStep: 'Move or shrink a guest, or limit the ZFS cache, before the kernel kills a guest.',
   forMs: 20 * MINUTE,
   keepFiringMs: 10 * MINUTE,
-  summary: (what) => `${what} is short of memory`,
+  summary: (what) => `${what} is low on memory`,
   failing: (context) =>
     findingsPerNode(context.model.nodes, (node) => {
       const limit = context.threshold(NODE_MEMORY, { node: node.name })
@@ -88,15 +88,15 @@ const memoryHigh: CheckAlert = {
 const rootDiskFull: CheckAlert = {
   severity: 'warning',
   about: 'node',
-  means: "A node's root file system has been fuller than `thresholds.rootDiskFull` allows for 15 minutes.",
-  firstStep: 'Find the cause with du -xh / on the node. It is often backups, ISO images, logs or old kernels.',
+  means: "A node's root file system usage has been above `thresholds.rootDiskFull` for 15 minutes.",
+  firstStep: 'Find the cause with du -xh / on the node. Common causes are backups, ISO images, logs and old kernels.',
   forMs: 15 * MINUTE,
   keepFiringMs: 5 * MINUTE,
   summary: (what) => `The root disk of ${what} is nearly full`,
   failing: (context) =>
     findingsPerNode(context.model.nodes, (node) =>
       (rootRatio(node) ?? 0) * 100 > context.threshold(ROOT_DISK_FULL, { node: node.name })
-        ? `The root disk of ${node.name} is ${percent(rootRatio(node))} full. When it runs out, Proxmox cannot save its configuration or start tasks.`
+        ? `The root disk of ${node.name} is ${percent(rootRatio(node))} full. If it fills up, Proxmox will not be able to save its configuration or start tasks.`
         : undefined,
     ),
   isKnown: isMeasured(rootRatio),
@@ -113,7 +113,7 @@ export const nodePressure: Check = {
   alerts: { PveNodeMemoryHigh: memoryHigh, PveNodeRootDiskFull: rootDiskFull },
   metrics: {
     proxmox_watchdog_cluster_node_memory_used_ratio: {
-      help: 'How much of its memory the node uses, from 0 to 1, without the ZFS cache if Proxmox reports its size.',
+      help: 'Fraction of the node’s memory that is in use, from 0 to 1, excluding the ZFS cache if Proxmox reports its size.',
       labels: ['node'],
       samples: (context) => samplesOf(context.model.nodes, (node) => [{ node: node.name }, memoryRatio(node, context)]),
     },
