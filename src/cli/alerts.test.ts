@@ -38,7 +38,7 @@ describe('alerts', () => {
     const { code, out } = await ask('show', '11')
     expect([code, out]).toEqual([0, expect.stringMatching(/^11 {2}HostDown: pve2 is down\n/)])
     expect(alertReport.parse(await json('show', '11')).inhibits).toBe(1)
-    expect(await ask('show', '99')).toEqual({ code: 1, out: '', err: 'There is no alert 99.\n' })
+    expect(await ask('show', '99')).toEqual({ code: 1, out: '', err: 'There is no alert with ID 99.\n' })
   })
 
   it('alerts silences and alerts dead list the silences and dead letters', async () => {

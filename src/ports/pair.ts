@@ -40,7 +40,7 @@ export const NO_LONGER_LEADER = failure('not-leader', 'This instance is no longe
 export function notReplicatedFailure({ sentence }: Failure): CodedFailure<'not-copied'> {
   return failure(
     'not-copied',
-    `The change could not be copied to etcd, and will be lost if the leader changes first. Check \`status\`. ${sentence}`,
+    `The change could not be replicated to etcd and will be lost if the leader changes before it is replicated. Check \`status\`. ${sentence}`,
   )
 }
 

@@ -141,7 +141,7 @@ export class AccountFile implements AccountStore {
       const ready = migrate(opened.database, needs)
       return ready.ok ? { ok: true, value: opened.database.prepare(sql).run(...values).changes > 0 } : ready
     } catch (error) {
-      return this.#closeAndReportError(error, 'written')
+      return this.#closeAndReportError(error, 'write')
     }
   }
 
@@ -162,11 +162,14 @@ export class AccountFile implements AccountStore {
     return ready
   }
 
-  #closeAndReportError(error: unknown, how: 'read' | 'written') {
+  #closeAndReportError(error: unknown, how: 'read' | 'write') {
     this.close()
-    const why = failureOf(error, `The accounts in ${this.#file} cannot be ${how}`)
+    const why = failureOf(error, `Could not ${how} the accounts file ${this.#file}`)
     if (why.code !== 'corrupt') return why
-    return { ...why, sentence: `${why.sentence} Restore it, or move the file aside and add the accounts again.` }
+    return {
+      ...why,
+      sentence: `${why.sentence} Restore it from a backup, or move it aside and add the accounts again.`,
+    }
   }
 }
 

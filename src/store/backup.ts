@@ -23,7 +23,7 @@ export async function backupTo(database: DatabaseSync, file: string): Promise<Ba
   try {
     closeSync(openSync(draft, 'wx', 0o640))
   } catch (error) {
-    return failureOf(error, `The backup ${target} cannot be written`)
+    return failureOf(error, `Could not write the backup ${target}`)
   }
   try {
     await copyTo(database, draft)
@@ -31,7 +31,7 @@ export async function backupTo(database: DatabaseSync, file: string): Promise<Ba
     if (trouble !== undefined) return failure('corrupt', `The backup ${target} failed its integrity check: ${trouble}.`)
     return moveIntoPlace(draft, target)
   } catch (error) {
-    return failureOf(error, `The backup ${target} cannot be written`)
+    return failureOf(error, `Could not write the backup ${target}`)
   } finally {
     removeTemporaryFiles(draft)
   }

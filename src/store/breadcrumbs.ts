@@ -108,7 +108,7 @@ function digest(text: string): string {
 
 /** Writes a breadcrumb. If that fails, an existing one stays intact, because its outlet may already be off. */
 function writeBreadcrumb(stateDirectory: string, folder: string, breadcrumb: Breadcrumb): CommitOutcome {
-  const what = `The file that records outlet ${breadcrumb.outlet} of ${breadcrumb.device} as turned off cannot be written`
+  const what = `Could not write the power-off record for outlet ${breadcrumb.outlet} on ${breadcrumb.device}`
   if (!breadcrumbSchema.safeParse(breadcrumb).success) return failure('invalid', `${what}: its content is invalid.`)
   const name = fileName(breadcrumb)
   const draft = join(folder, `.${name}.draft`)
@@ -158,7 +158,7 @@ function removeBreadcrumbs(folder: string, operation: string): CommitOutcome {
       ours.map(({ name }) => name),
     )
   } catch (error) {
-    return failureOf(error, `The files that record the outlets of power operation ${operation} cannot be removed`)
+    return failureOf(error, `Could not delete the power-off records for power operation ${operation}`)
   }
 }
 
@@ -168,7 +168,7 @@ function removeFiles(folder: string, operation: string, names: readonly string[]
     if (names.length > 0) syncDirectory(folder)
     return { ok: true }
   } catch (error) {
-    return failureOf(error, `The files that record the outlets of power operation ${operation} cannot be removed`)
+    return failureOf(error, `Could not delete the power-off records for power operation ${operation}`)
   }
 }
 

@@ -42,7 +42,7 @@ export type StoreFailure = CodedFailure<StoreFailureCode>
 export type StoreResult<Value = unknown> = Result<Value, StoreFailure>
 
 /**
- * Converts an SQLite or file system error to a failure. `what` starts the message, as in `The state cannot be written`.
+ * Converts an SQLite or file system error to a failure. `what` starts the message, as in `Could not save the state`.
  * The numbers are SQLite's result codes (https://www.sqlite.org/rescode.html).
  */
 export function failureOf(error: unknown, what: string): StoreFailure {
@@ -70,7 +70,7 @@ function sqliteReason(errcode: number, message: string): [StoreFailureCode, stri
     case 6:
       return ['in-use', 'another process is using it']
     case 8:
-      return ['read-only', 'it cannot be written to']
+      return ['read-only', 'the database is read-only']
     case 11:
     case 26:
       return ['corrupt', `the file is damaged (${message})`]

@@ -31,7 +31,7 @@ export class SqliteHostDays implements HostDayStore {
 
   save(days: readonly HostDay[], keepFromDay: number): boolean {
     const { database } = this.#writer
-    return this.#writer.write('The history of hosts cannot be written', () => {
+    return this.#writer.write('Could not save the host availability history', () => {
       const put = database.prepare(
         'replace into host_day (host, day, up_ms, down_ms, planned_ms, seen_ms, up_since_ms, samples) values (?, ?, ?, ?, ?, ?, ?, ?)',
       )

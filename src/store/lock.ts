@@ -45,7 +45,7 @@ export function acquireLock(directory: string): LockOutcome {
     database.exec('pragma journal_mode = memory; begin exclusive')
   } catch (error) {
     if (database?.isOpen) database.close()
-    return lockFailure(failureOf(error, `The lock ${lockFile} cannot be taken`), directory, lockFile, pidFile)
+    return lockFailure(failureOf(error, `Could not acquire the lock ${lockFile}`), directory, lockFile, pidFile)
   }
   heldLocks.add(database)
   writePidFile(pidFile)
@@ -72,7 +72,7 @@ function lockFailure(why: StoreFailure, directory: string, lockFile: string, pid
   if (why.code !== 'in-use') return why
   const pid = readPid(pidFile)
   const who = pid === undefined ? 'Another watchdog' : `Another watchdog (pid ${pid})`
-  const sentence = `${who} is already using the state directory ${directory}. Two instances would switch the same outlets, so stop it first, or give this one a separate state directory.`
+  const sentence = `${who} is already using the state directory ${directory}. Two instances would switch the same outlets, so stop the other instance first, or use a separate state directory.`
   return { ...failure('in-use', sentence), pid }
 }
 

@@ -33,7 +33,7 @@ export type OpenOfflineResult = StoreResult<{ state: OfflineState }>
  */
 export function openOffline(directory: string, migrations = shippedMigrations()): OpenOfflineResult {
   const file = stateFile(directory)
-  const what = `The state file ${file} cannot be read`
+  const what = `Could not read the state file ${file}`
   let database: DatabaseSync | undefined
   try {
     const stat = statSync(file)
@@ -83,7 +83,7 @@ function checkDatabase(database: DatabaseSync, file: string, migrations: readonl
   if (found.version < OLDEST_READABLE_SCHEMA) {
     return failure(
       'older-schema',
-      `The state in ${file} is from an older version: start the watchdog once to update it.`,
+      `The state in ${file} is from an older version. Start the watchdog once to migrate it.`,
     )
   }
   const trouble = database.prepare('pragma quick_check(1)').get()?.quick_check

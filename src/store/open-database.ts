@@ -47,7 +47,7 @@ function connect(file: string): DatabaseSync {
 
 /** Opens an existing state file, checks its integrity, and brings its schema up to date. */
 export function openDatabase(file: string, migrations: readonly Migration[]): OpenDatabaseResult {
-  const what = `The state file ${file} cannot be opened`
+  const what = `Could not open the state file ${file}`
   let database: DatabaseSync | undefined
   try {
     database = connect(file)
@@ -99,7 +99,7 @@ function checkAndMigrate(database: DatabaseSync, file: string, migrations: reado
  */
 export function createDatabase(file: string, migrations: readonly Migration[]): StoreResult {
   const draft = `${file}.new`
-  const what = `A new state file ${file} cannot be created`
+  const what = `Could not create the state file ${file}`
   let database: DatabaseSync | undefined
   try {
     removeTemporaryFiles(draft)

@@ -206,8 +206,8 @@ describe('opening is refused with a message and changes nothing', () => {
 
   test('opening is refused if the directory is a file', () => {
     writeFileSync(join(directory, 'a'), '')
-    refusedWith('not-a-directory', 'cannot be used', { directory: join(directory, 'a') })
-    refusedWith('not-a-directory', 'cannot be used', { directory: join(directory, 'a', 'b') })
+    refusedWith('not-a-directory', 'Cannot use the state directory', { directory: join(directory, 'a') })
+    refusedWith('not-a-directory', 'Cannot use the state directory', { directory: join(directory, 'a', 'b') })
   })
 
   test('opening is refused if the state file is a directory or a link', () => {

@@ -34,7 +34,7 @@ export type StoreOptions = {
 
 /** The condition in which the state was found when it was opened. */
 export type OpenReport = {
-  /** True if a new state was created, because this is the first start or the old one is gone. */
+  /** True if a new state file was created, because this is the first start or the old one is gone. */
   readonly created: boolean
   /**
    * Set if the state was lost. The old file was moved to `movedAsideTo` and a new one was created. The caller must
@@ -87,13 +87,12 @@ function inspectStateFile(file: string): FileCondition {
         : undefined
       return { ok: true, missing: true, lost }
     }
-    if (!stat.isFile())
-      return failure('not-a-file', `The state file ${file} cannot be opened: it is not a regular file.`)
+    if (!stat.isFile()) return failure('not-a-file', `Could not open the state file ${file}: it is not a regular file.`)
     for (const name of [file, wal]) if (existsSync(name)) accessSync(name, constants.R_OK | constants.W_OK)
     const lost = stat.size < MIN_DATABASE_BYTES ? `The state file ${file} is empty or truncated.` : undefined
     return { ok: true, missing: false, lost }
   } catch (error) {
-    return failureOf(error, `The state file ${file} cannot be opened`)
+    return failureOf(error, `Could not open the state file ${file}`)
   }
 }
 
@@ -109,7 +108,7 @@ function replaceDamagedState(
   // journal unchanged.
   if (damaged?.isOpen) damaged.close()
   if (!moved.ok) return failure(moved.code, `${why} ${moved.sentence}`)
-  const sentence = `${why} It was moved to ${moved.movedTo}, and a new state was created.`
+  const sentence = `${why} It was moved to ${moved.movedTo}, and a new state file was created.`
   return createAndOpen(options, file, migrations, {
     created: true,
     recovered: 'corrupt',
@@ -160,7 +159,7 @@ function buildStore(
     return { ok: true, store, found: { ...found, unreadable } }
   } catch (error) {
     database.close()
-    return failureOf(error, `The state file ${file} cannot be read`)
+    return failureOf(error, `Could not read the state file ${file}`)
   }
 }
 
@@ -184,7 +183,7 @@ function moveAside(file: string, wallMs: number): StoreResult<{ movedTo: string 
     syncDirectory(dirname(file))
     return { ok: true, movedTo }
   } catch (error) {
-    return failureOf(error, `The state file ${file} cannot be used and cannot be moved aside`)
+    return failureOf(error, `Could not move the unusable state file ${file} aside`)
   }
 }
 

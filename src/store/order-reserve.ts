@@ -93,10 +93,10 @@ export class JournalWithReserve implements Journal {
   }
 
   #write(rows: readonly Change[]): CommitOutcome {
-    const what = `The reserve file ${this.#file} cannot be written`
+    const what = `Could not write the fallback state file ${this.#file}`
     const sequence = this.#sequence + 1
     const packed = gzipSync(JSON.stringify({ sequence, rows }))
-    if (LENGTH_BYTES + packed.length > SLOT_BYTES) return failure('full', `${what}: the data is too large for it.`)
+    if (LENGTH_BYTES + packed.length > SLOT_BYTES) return failure('full', `${what}: the data does not fit in the file.`)
     const slot = Buffer.concat([Buffer.alloc(LENGTH_BYTES), packed])
     slot.writeUInt32BE(packed.length)
     try {

@@ -34,7 +34,7 @@ function firstMissingAncestor(directory: string): string {
 
 /** Creates the state directory if necessary, and checks that it is writable. */
 export function prepareDirectory(directory: string): StoreResult {
-  const what = `The state directory ${directory} cannot be used`
+  const what = `Cannot use the state directory ${directory}`
   try {
     ensureDirectory(directory)
     if (!statSync(directory).isDirectory()) return failure('not-a-directory', `${what}: it is not a directory.`)

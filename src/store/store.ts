@@ -100,7 +100,7 @@ export class SqliteStore implements Store {
     try {
       return readSnapshot(this.#database).snapshot
     } catch (error) {
-      throw new StateUnreadable(failureOf(error, `The state file ${this.file} cannot be read`).sentence)
+      throw new StateUnreadable(failureOf(error, `Could not read the state file ${this.file}`).sentence)
     }
   }
 
@@ -119,7 +119,7 @@ export class SqliteStore implements Store {
   }
 
   #commit({ rows, events, incoming }: CommitData): CommitOutcome {
-    const what = 'The state cannot be written'
+    const what = 'Could not save the state'
     try {
       const written = this.#writer.write(what, () => {
         const { wallMs } = this.#now()
@@ -142,16 +142,16 @@ export class SqliteStore implements Store {
   }
 
   #read<T>(read: (database: DatabaseSync) => T): T | StoreFailure {
-    if (this.#writer.closed) return failure('closed', 'The state cannot be read: the database is closed.')
+    if (this.#writer.closed) return failure('closed', 'Could not read the state: the database is closed.')
     try {
       return read(this.#database)
     } catch (error) {
-      return failureOf(error, 'The state cannot be read')
+      return failureOf(error, 'Could not read the state')
     }
   }
 
   prune(): PruneOutcome {
-    const what = 'Old events cannot be removed'
+    const what = 'Could not delete old events'
     const usable = this.#writer.checkWritable(what)
     if (!usable.ok) return usable
     const now = this.#now()
@@ -168,7 +168,7 @@ export class SqliteStore implements Store {
 
   backup(file: string): Promise<BackupOutcome> {
     if (this.#writer.closed)
-      return Promise.resolve(failure('closed', 'The state cannot be copied: the database is closed.'))
+      return Promise.resolve(failure('closed', 'Could not back up the state: the database is closed.'))
     return backupTo(this.#database, file)
   }
 
@@ -181,5 +181,5 @@ export class SqliteStore implements Store {
 }
 
 function malformedRecordFailure(what: string): StoreFailure {
-  return failure('invalid', `The state cannot be written: a record is malformed (${what}).`)
+  return failure('invalid', `Could not save the state: a record is malformed (${what}).`)
 }

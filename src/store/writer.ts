@@ -30,7 +30,7 @@ export class Writer {
 
   /**
    * Runs `work` in one transaction, which is on disk when the call returns. `what` starts the failure message, as in
-   * `The state cannot be written`. SQLite errors are returned as failures. Any other error is rethrown after the
+   * `Could not save the state`. SQLite errors are returned as failures. Any other error is rethrown after the
    * rollback.
    */
   write<T>(what: string, work: () => T): WriteResult<T> {

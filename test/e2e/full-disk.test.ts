@@ -98,7 +98,7 @@ describe.skipIf(reason !== undefined)('a full disk', () => {
       site.stateDirectory,
     ]
     const daemon = site.start({ wrapper: full, ownMounts: true })
-    await daemon.logs(/cannot be (?:created|opened|written|used|begun)[^"]*disk is full/)
+    await daemon.logs(/(?:Could not (?:create|open|write|save|acquire)|Cannot use|cannot be written)[^"]*disk is full/)
     const over = async () => JSON.parse((await daemon.get('/api/v1/status')).text).round.number > 2
     expect(await until(() => over().catch(() => false))).toBe(true)
     expect((await daemon.get('/healthz')).status).toBe(503)

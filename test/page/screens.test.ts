@@ -34,7 +34,7 @@ test('every screen has a heading, fits 320 px and passes axe-core in both themes
     await check(says)
   }
   for (const [screen, says] of [
-    ['UPS', /How long each host runs.*pve1/],
+    ['UPS', /How long each host stays up.*pve1/],
     ['Events', /The watchdog started/],
     ['Audit', /Notifications have no fallback.*Only one notification channel is configured/],
   ] as const) {

@@ -44,7 +44,7 @@ test('a phone follows the tour without a reload: healthy, a hang, the power cycl
   await shows(pve3, /up for \d+ (?:s|min)/)
   await pve3.getByRole('img', { name: /^Down for \d/ }).waitFor()
   await shows(card(page, 'Power device strip'), '2 pve3 on')
-  await shows(card(page, 'Recovery'), /Last proved pve3 \d.*Never proved pve1, pve2 and pve4/)
+  await shows(card(page, 'Recovery'), /Last verified pve3 \d.*Never verified pve1, pve2 and pve4/)
   expect(
     site()
       .lab.state()

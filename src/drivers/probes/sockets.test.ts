@@ -182,7 +182,7 @@ describe('https', () => {
     }
     const port = await kept(tlsListener(act, other))
     expect(await ask(https, { port, tls: { fingerprint: fingerprint() } })).toMatchObject(
-      kernel(/not the pinned one \(it is [0-9A-F:]{95}\)/),
+      kernel(/does not match the pinned fingerprint \(got [0-9A-F:]{95}\)/),
     )
     expect(heard).toBe(0)
   })
@@ -195,13 +195,15 @@ describe('https', () => {
   test('a certificate from another authority only proves the kernel', async () => {
     const port = await kept(tlsListener(unauthorized, pair))
     expect(await ask(https, { port, tls: { ca: join(dir, 'other.pem') } })).toMatchObject(
-      kernel(/not signed by the pinned authority/),
+      kernel(/not signed by the configured CA/),
     )
   })
 
   test('a certificate for another address only proves the kernel', async () => {
     const port = await kept(tlsListener(unauthorized, other))
-    expect(await ask(https, { port, tls: { ca: join(dir, 'other.pem') } })).toMatchObject(kernel(/for another address/))
+    expect(await ask(https, { port, tls: { ca: join(dir, 'other.pem') } })).toMatchObject(
+      kernel(/for a different address/),
+    )
   })
 
   test('a missing CA file makes the probe broken rather than the host down', async () => {

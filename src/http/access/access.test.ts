@@ -273,7 +273,7 @@ describe('passwords', () => {
     writeFileSync(file, 'x'.repeat(saved.length))
     expect(await anna.status(ORDERS, RESUME)).toBe(401)
     expect((await anna.logIn('anna')).status).toBe(503)
-    expect(served.notices.at(-1)).toMatch(/accounts.sqlite cannot be read: the file is damaged.*Restore it/)
+    expect(served.notices.at(-1)).toMatch(/Could not read .*accounts.sqlite: the file is damaged.*Restore it/)
     expect(await local().status(PAGE)).toBe(200)
     writeFileSync(file, saved)
     expect(await anna.status(ORDERS, RESUME)).toBe(200)

@@ -121,7 +121,7 @@ describe('/pve beside prometheus-pve-exporter', () => {
 
   it('/pve returns a plain-text 404 for an unknown target', async () => {
     expect(await scrape('?target=pve9', 404)).toBe(
-      'No cluster or node is called pve9. Known targets: home, pve1, pve2, pve3.\n',
+      'There is no cluster or node called pve9. Known targets: home, pve1, pve2, pve3.\n',
     )
     served.daemon.watched = []
     expect(await scrape('', 404)).toBe('No Proxmox cluster is configured.\n')
@@ -129,7 +129,7 @@ describe('/pve beside prometheus-pve-exporter', () => {
 
   it('/pve requires a target if there are several clusters', async () => {
     served.daemon.watched = [cluster, new FakeCluster({ ...healthyViews(), cluster: 'other', ownName: 'attic' })]
-    expect(await scrape('', 400)).toContain('choose one with ?target=')
+    expect(await scrape('', 400)).toContain('Specify one with ?target=')
     expect(await scrape('?target=other')).toContain('pve_up{')
   })
 })

@@ -64,7 +64,7 @@ function writeCluster({ status, resources, version, backups, qdevice }: ScrapeDa
     writeClusterInfo(status, text)
   }
   if (version !== undefined) {
-    text.family('pve_version_info', 'gauge', 'The version of Proxmox VE, as labels.')
+    text.family('pve_version_info', 'gauge', 'The Proxmox VE version, as labels.')
     const { release, repoId, version: full } = version
     text.sample('pve_version_info', labelText({ release, repoid: repoId, version: full }), 1)
   }
@@ -87,13 +87,13 @@ function writeClusterInfo(status: ClusterStatus, text: MetricText): void {
 }
 
 function writeBackups({ notBackedUp }: Backups, status: ClusterStatus | undefined, text: MetricText): void {
-  text.family('pve_not_backed_up_total', 'gauge', 'Guests that no backup job covers.')
+  text.family('pve_not_backed_up_total', 'gauge', 'Number of guests not covered by any backup job.')
   // A standalone node has no cluster name, so its own name is used.
   const name = status?.name ?? status?.members.find(({ local }) => local)?.name
   if (name !== undefined) {
     text.sample('pve_not_backed_up_total', labelText({ id: `cluster/${name}` }), notBackedUp.length)
   }
-  text.family('pve_not_backed_up_info', 'gauge', 'A guest that no backup job covers.')
+  text.family('pve_not_backed_up_info', 'gauge', 'Set to 1 for each guest not covered by any backup job.')
   for (const { id } of notBackedUp) text.sample('pve_not_backed_up_info', labelText({ id }), 1)
 }
 
@@ -116,7 +116,7 @@ function writeQDevice(qdevice: QDevice, id: string, text: MetricText): void {
 
 /** Writes the metrics that each node reports only for itself: the settings of its guests, and its replication jobs. */
 function writeNodes(nodes: readonly NodeLocalData[], guestTypes: ReadonlyMap<number, string>, text: MetricText): void {
-  text.family('pve_onboot_status', 'gauge', 'Whether a guest starts with its node.')
+  text.family('pve_onboot_status', 'gauge', 'Whether the guest starts when its node boots.')
   for (const { node, guests = {} } of nodes) {
     for (const [id, { onboot }] of Object.entries(guests)) {
       text.sample('pve_onboot_status', labelText({ id, node, type: id.split('/')[0] ?? '' }), onboot)
@@ -132,10 +132,14 @@ function writeNodes(nodes: readonly NodeLocalData[], guestTypes: ReadonlyMap<num
 
 const REPLICATION_METRICS = [
   ['pve_replication_duration_seconds', 'durationS', 'How long the last replication took.'],
-  ['pve_replication_last_sync_timestamp_seconds', 'lastSyncS', 'When the job last succeeded, or 0 if it never has.'],
-  ['pve_replication_last_try_timestamp_seconds', 'lastTryS', 'When the job last ran.'],
-  ['pve_replication_next_sync_timestamp_seconds', 'nextSyncS', 'When the job runs next.'],
-  ['pve_replication_failed_syncs', 'failures', 'Consecutive failed runs of the job.'],
+  [
+    'pve_replication_last_sync_timestamp_seconds',
+    'lastSyncS',
+    'When the replication job last succeeded, or 0 if it never has.',
+  ],
+  ['pve_replication_last_try_timestamp_seconds', 'lastTryS', 'When the replication job last ran.'],
+  ['pve_replication_next_sync_timestamp_seconds', 'nextSyncS', 'When the replication job will next run.'],
+  ['pve_replication_failed_syncs', 'failures', 'Consecutive failures of the replication job.'],
 ] as const
 
 function writeReplication(
@@ -165,7 +169,7 @@ function writeReplication(
  * does not have these metrics.
  */
 function writeScrapeMetrics({ views, now }: ScrapeData, text: MetricText): void {
-  text.family('pve_scrape_section_age_seconds', 'gauge', 'Time since the section was last read from the node.')
+  text.family('pve_scrape_section_age_seconds', 'gauge', 'Time since this type of data was last fetched from the node.')
   for (const view of views) {
     for (const section of SECTIONS) {
       const read = sectionReadingOf(view, section)
@@ -174,7 +178,11 @@ function writeScrapeMetrics({ views, now }: ScrapeData, text: MetricText): void 
       text.sample('pve_scrape_section_age_seconds', labelText({ node: view.node, section }), ageS)
     }
   }
-  text.family('pve_scrape_section_error', 'gauge', 'Set to 1 with the error code while a section cannot be read.')
+  text.family(
+    'pve_scrape_section_error',
+    'gauge',
+    'Set to 1 while fetching this type of data fails, with the error code as a label.',
+  )
   for (const { node, errors } of views) {
     for (const [section, { code }] of Object.entries(errors) as [Section, ReadError][]) {
       text.sample('pve_scrape_section_error', labelText({ node, section, code }), 1)

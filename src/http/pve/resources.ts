@@ -36,7 +36,7 @@ export function writeResources(rows: ResourceRows, text: MetricText): void {
 }
 
 function writeSizes({ guests, nodes, storages }: ResourceRows, text: MetricText): void {
-  text.family('pve_disk_size_bytes', 'gauge', 'Size of a storage, of the root disk of a node, or of a guest.')
+  text.family('pve_disk_size_bytes', 'gauge', 'Size of a storage, a node’s root disk, or a guest’s disk.')
   // An inactive storage has no size.
   const sized = storages.filter(({ totalBytes, status }) => totalBytes > 0 || status === 'available')
   for (const row of guests) text.sample('pve_disk_size_bytes', row.labels, row.diskMaxBytes)
@@ -45,7 +45,7 @@ function writeSizes({ guests, nodes, storages }: ResourceRows, text: MetricText)
   text.family(
     'pve_disk_usage_bytes',
     'gauge',
-    'Used disk space; 0 for a virtual machine, whose usage Proxmox cannot see.',
+    'Used disk space. Always 0 for VMs, because Proxmox cannot see their disk usage.',
   )
   for (const row of guests) if (row.alive) text.sample('pve_disk_usage_bytes', row.labels, row.diskBytes)
   for (const row of nodes) if (row.online) text.sample('pve_disk_usage_bytes', row.labels, row.diskBytes)
@@ -83,7 +83,7 @@ const TRAFFIC_METRICS = [
 
 function writeTraffic({ guests }: ResourceRows, text: MetricText): void {
   for (const [gauge, counter, field, help] of TRAFFIC_METRICS) {
-    text.family(gauge, 'gauge', `${help} Old name of ${counter}.`)
+    text.family(gauge, 'gauge', `${help} Legacy name for ${counter}.`)
     for (const row of guests) if (row.alive) text.sample(gauge, row.labels, row[field])
   }
   for (const [, counter, field, help] of TRAFFIC_METRICS) {
@@ -96,7 +96,7 @@ function writeLoad({ guests, nodes, storages }: ResourceRows, text: MetricText):
   text.family('pve_cpu_usage_ratio', 'gauge', 'CPU usage of a node or a guest, from 0 to 1.')
   for (const row of guests) if (row.alive) text.sample('pve_cpu_usage_ratio', row.labels, row.cpuRatio)
   for (const row of nodes) if (row.online) text.sample('pve_cpu_usage_ratio', row.labels, row.cpuRatio)
-  text.family('pve_cpu_usage_limit', 'gauge', 'Number of CPUs of a node or a guest.')
+  text.family('pve_cpu_usage_limit', 'gauge', 'Number of CPUs available to a node or a guest.')
   for (const row of guests) text.sample('pve_cpu_usage_limit', row.labels, row.cpus)
   for (const row of nodes) text.sample('pve_cpu_usage_limit', row.labels, row.cpus)
   text.family('pve_uptime_seconds', 'gauge', 'How long a node or a guest has been running.')
@@ -107,10 +107,14 @@ function writeLoad({ guests, nodes, storages }: ResourceRows, text: MetricText):
 }
 
 function writeStates({ guests, nodes }: ResourceRows, text: MetricText): void {
-  text.family('pve_ha_state', 'gauge', 'HA state: 1 for the current state; all 0 for a guest that HA does not manage.')
+  text.family(
+    'pve_ha_state',
+    'gauge',
+    'Set to 1 for the current HA state. All states are 0 for a guest not managed by HA.',
+  )
   for (const { labels, haState } of guests) text.lines(stateLines('pve_ha_state', labels, GUEST_STATES, haState))
   for (const { labels, haState } of nodes) text.lines(stateLines('pve_ha_state', labels, NODE_STATES, haState))
-  text.family('pve_lock_state', 'gauge', 'Lock state of a guest: 1 for the current lock, 0 for the others.')
+  text.family('pve_lock_state', 'gauge', 'Set to 1 for the guest’s current lock type, and 0 for all other types.')
   for (const { labels, lock } of guests) text.lines(stateLines('pve_lock_state', labels, GUEST_LOCK_TYPES, lock))
 }
 

@@ -43,7 +43,7 @@ export function resolveScrapeTarget(
     const name = 'node' in node ? node.node : node.name
     return { ok: true, scope: nodeScrapeData(snapshotOf({ watch, model }), views.views[name]) }
   }
-  return { ok: false, status: 404, sentence: `No cluster or node is called ${target}. ${listKnownTargets(seen)}` }
+  return { ok: false, status: 404, sentence: `There is no cluster or node called ${target}. ${listKnownTargets(seen)}` }
 }
 
 function onlyClusterScrapeData(seen: readonly WatchedClusterModel[]): ScrapeDataResult {
@@ -52,7 +52,7 @@ function onlyClusterScrapeData(seen: readonly WatchedClusterModel[]): ScrapeData
     return {
       ok: false,
       status: 400,
-      sentence: `Several clusters are configured: choose one with ?target=. ${listKnownTargets(seen)}`,
+      sentence: `Several clusters are configured. Specify one with ?target=. ${listKnownTargets(seen)}`,
     }
   }
   return { ok: true, scope: clusterScrapeData(snapshotOf(first)) }

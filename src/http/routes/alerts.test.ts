@@ -195,7 +195,9 @@ describe('changing something about alerts', () => {
       expect(unknown.status).toBe(409)
       expect(apiError.parse(unknown.body).error.sentence).toContain('phone, chat, console')
       alerting.known = {}
-      expect(apiError.parse((await post(path, {})).body).error.sentence).toContain('No channel is configured')
+      expect(apiError.parse((await post(path, {})).body).error.sentence).toContain(
+        'No notification channel is configured',
+      )
       alerting.known = alertingWithProblems().known
     }
     expect(alerting.asked).toEqual([])

@@ -61,7 +61,7 @@ function withAlerting<Answer extends Response | Promise<Response>>(
   answer: (alerting: Alerting) => Answer,
 ): Answer | Response {
   return alerting === undefined
-    ? errorResponse(context, 'unavailable', 'Alerting is not running in this watchdog.')
+    ? errorResponse(context, 'unavailable', 'Alerting is not running on this watchdog instance.')
     : answer(alerting)
 }
 
@@ -71,7 +71,7 @@ function parseRowId(text: string | undefined): number | undefined {
 }
 
 function noSuchAlert(context: Context): Response {
-  return errorResponse(context, 'no-such-alert', `There is no alert ${context.req.param('id')}.`)
+  return errorResponse(context, 'no-such-alert', `There is no alert with ID ${context.req.param('id')}.`)
 }
 
 function findAlert(alerting: Alerting, text: string) {
@@ -102,7 +102,7 @@ export function addAlertWriteRoutes(app: Hono, daemon: Daemon): void {
   post(ROUTES.endSilence.path, endSilenceRequest, (alerting, { by }, context) => {
     const id = parseRowId(context.req.param('id'))
     if (id !== undefined) return changeResponse(context, alerting.endSilence(id, by))
-    return errorResponse(context, 'not-found', `There is no silence ${context.req.param('id')}.`)
+    return errorResponse(context, 'not-found', `There is no silence with ID ${context.req.param('id')}.`)
   })
   post(ROUTES.replay.path, replayRequest, (alerting, { by, ids, channel }, context) => {
     return changeResponse(context, alerting.replay({ ids, channel }, by))
@@ -131,7 +131,7 @@ function changeResponse(context: Context, answer: AlertAnswer): Response {
  */
 function missingChannelError(alerting: Alerting, channel: string | undefined): string | undefined {
   const channels = configuredChannels(alerting.status())
-  if (channels.length === 0) return 'No channel is configured, so nobody can be notified.'
+  if (channels.length === 0) return 'No notification channel is configured.'
   if (channel === undefined || channels.some((each) => each.channel === channel)) return undefined
   return `No channel called ${channel} is configured. Configured channels: ${channels.map((each) => each.channel).join(', ')}.`
 }

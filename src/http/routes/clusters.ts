@@ -51,7 +51,7 @@ function noSuchCluster(context: Context, daemon: Daemon, name: string | undefine
   }
   const there = `Configured clusters: ${names.join(', ')}.`
   return name === undefined
-    ? errorResponse(context, 'bad-request', `Several clusters are configured: choose one. ${there}`)
+    ? errorResponse(context, 'bad-request', `Specify which cluster to use. ${there}`)
     : errorResponse(context, 'no-such-cluster', `No Proxmox cluster called ${name} is configured. ${there}`)
 }
 

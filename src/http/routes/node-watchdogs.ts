@@ -17,7 +17,7 @@ import { mapDefined, toFutureTime, toPastTime } from '../views/moments.ts'
 export function addNodeWatchdogRoutes(app: Hono, daemon: Daemon): void {
   app.get(ROUTES.audit.path, async (context) => {
     if (daemon.audit === undefined)
-      return errorResponse(context, 'unavailable', 'The audit is not available in this watchdog.')
+      return errorResponse(context, 'unavailable', 'The audit is not available on this watchdog instance.')
     return context.json({ findings: await daemon.audit() })
   })
   app.get(ROUTES.nodeWatchdog.path, (context) =>
@@ -74,11 +74,11 @@ async function withNode(
 }
 
 function noClusterResponse(context: Context): Response {
-  return errorResponse(context, 'no-such-cluster', 'No Proxmox cluster is configured: there are no nodes to disarm.')
+  return errorResponse(context, 'no-such-cluster', 'No Proxmox cluster is configured, so there are no nodes to disarm.')
 }
 
 function noSuchNode(context: Context, { node }: NodeName): Response {
-  return errorResponse(context, 'no-such-node', `The name ${node} does not match exactly one Proxmox node.`)
+  return errorResponse(context, 'no-such-node', `The Proxmox node name ${node} is unknown or ambiguous.`)
 }
 
 function nodeWatchdogProgressOf({ row, working, steps }: NodeWatchdogProgress, now: At): NodeWatchdogProgressResponse {

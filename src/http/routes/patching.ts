@@ -17,7 +17,7 @@ export function addPatchingControlRoutes(app: Hono, daemon: Daemon): void {
   const serve = (answer: (context: Context, patching: Patching) => Promise<Response>) => async (context: Context) => {
     const patching = await daemon.patching?.()
     return patching === undefined
-      ? errorResponse(context, 'unavailable', 'This watchdog cannot patch guests.')
+      ? errorResponse(context, 'unavailable', 'Guest patching is not available on this watchdog instance.')
       : answer(context, patching)
   }
   app.get(

@@ -17,7 +17,7 @@ import { newestRuns, updateRunOf, updatesOf } from '../views/updates.ts'
 const UPDATES_NOT_CONFIGURED = failure('not-configured', NOT_CONFIGURED)
 const PROOFS_NOT_CONFIGURED = failure(
   'not-configured',
-  'A test uses the steps of a rolling update. Add `ssh` to the cluster under `proxmox`, and `updates: {}` to the configuration. That does not start any updates.',
+  'A recovery test requires rolling updates to be configured. Add `ssh` to the cluster under `proxmox`, and add `updates: {}` to the configuration. These settings will not start any updates.',
 )
 
 export function addUpdateReadRoutes(app: Hono, daemon: Daemon): void {

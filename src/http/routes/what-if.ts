@@ -9,7 +9,8 @@ export function addWhatIfRoutes(app: Hono, daemon: Daemon): void {
     const query = parse(whatIfQuery, context.req.query())
     if (!query.ok) return errorResponse(context, 'bad-request', query.sentence)
     const hosts = await daemon.whatIf?.({ host, fresh: query.value.fresh === 'true' })
-    if (hosts === undefined) return errorResponse(context, 'unavailable', 'This watchdog cannot predict failures.')
+    if (hosts === undefined)
+      return errorResponse(context, 'unavailable', 'What-if analysis is not available on this watchdog instance.')
     if (host === undefined) return context.json({ hosts })
     const [found] = hosts
     return found ? context.json(found) : errorResponse(context, 'no-such-host', `No host called ${host} is watched.`)

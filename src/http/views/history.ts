@@ -53,7 +53,7 @@ export async function fetchHistory(
   }
   const failed = members.filter(({ why }) => why !== undefined)
   if (members.length === failed.length) {
-    const sentence = failed[0]?.why ?? 'No node of the cluster is known yet.'
+    const sentence = failed[0]?.why ?? 'No cluster nodes have been discovered yet.'
     return { ok: false, code: 'unavailable', sentence }
   }
   return { ok: true, history: historyOf({ target, query, members, fromS, toS, timeframe, reaches, model }) }
@@ -149,7 +149,7 @@ function findTarget(model: ClusterModel, given: string | undefined): TargetLooku
     return { ok: false, code: 'no-such-target', sentence }
   }
   if (another !== undefined) {
-    const sentence = `Several guests are called ${name}: use the number ${guests.map(({ vmid }) => vmid).join(' or ')}.`
+    const sentence = `Several guests are called ${name}. Specify VMID ${guests.map(({ vmid }) => vmid).join(' or ')}.`
     return { ok: false, code: 'bad-request', sentence }
   }
   return singleTarget(guest.id, guestTitle(guest), 'guest')
@@ -196,7 +196,7 @@ export class HistoryQueue {
     // A configuration reload replaces the cluster poller with a new object, which invalidates the cache entry.
     if (known?.watch === watch && monoMs - known.atMs < CACHE_MS) return known.points
     if (this.#inFlight >= MAX_CONCURRENT_QUERIES) {
-      const sentence = `${MAX_CONCURRENT_QUERIES} history queries are in progress, which is the limit: try again in a moment.`
+      const sentence = `The limit of ${MAX_CONCURRENT_QUERIES} history queries at a time has been reached. Try again in a moment.`
       return Promise.resolve({ ok: false, code: 'aborted', sentence })
     }
     this.#inFlight += 1

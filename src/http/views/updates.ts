@@ -65,7 +65,7 @@ export function updateRunOf({ policy }: State, run: UpdateRun, now: At): UpdateR
 
 function describeActivity(run: UpdateRun): string {
   const { lastAction, surveyed } = run
-  if (!surveyed) return 'Checking all hosts before changing any.'
+  if (!surveyed) return 'Checking all hosts before making any changes.'
   const host = currentHost(run)
   if (lastAction === undefined || host?.startedAt === undefined) return `Checking ${host?.host ?? 'the cluster'}.`
   const what = withGuestTitles(asClause(lastAction.what), host.guests)

@@ -35,7 +35,7 @@ function unitOf(state: State, unit: UpsUnitPolicy, now: At): UpsUnit {
     supply: powerSourceOf(state, unit, now),
     since: mapDefined(row?.since, (at) => toPastTime(at, now)),
     heard,
-    why: heard ? undefined : (known?.reading.sentence ?? 'It has not responded yet.'),
+    why: heard ? undefined : (known?.reading.sentence ?? 'The UPS has not responded yet.'),
     status: [...status],
     chargePercent,
     runtimeMs,

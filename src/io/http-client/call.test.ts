@@ -87,7 +87,7 @@ describe('httpCall', () => {
       expect(JSON.stringify(await httpCall({ url, timeoutMs: 2_000 }))).not.toContain('token123')
     }
     const answer = await httpCall({ url: 'http://127.0.0.1:1/', headers: { x: 'a\nb' }, timeoutMs: 2_000 })
-    expect(answer).toMatchObject({ ok: false, sentence: 'the request cannot be made (ERR_INVALID_CHAR)' })
+    expect(answer).toMatchObject({ ok: false, sentence: 'the request could not be created (ERR_INVALID_CHAR)' })
   })
 })
 

@@ -60,9 +60,9 @@ const CONNECT_ERROR_CODES = new Set([
 /** Sends one HTTP request over a new connection. It never throws for network errors, server errors or invalid URLs. */
 export async function httpCall(call: HttpCall): Promise<HttpResponse | HttpFailure> {
   const url = URL.parse(call.url)
-  if (url === null) return failed('unreachable', 'its address is not a URL', false)
+  if (url === null) return failed('unreachable', 'the address is not a valid URL', false)
   if (url.protocol !== 'https:' && url.protocol !== 'http:') {
-    return failed('unreachable', 'its address is neither http nor https', false)
+    return failed('unreachable', 'the URL must start with http:// or https://', false)
   }
   const loaded = call.tls === undefined || url.protocol === 'http:' ? undefined : loadPin(call.tls)
   if (loaded?.ok === false) return failed('tls', loaded.sentence, false)
@@ -115,14 +115,14 @@ function resettableConnection(url: URL, pin: Pin | undefined, onTcp: (socket: So
 }
 
 function failureOf({ cause, detail, sent }: ExchangeError, timeoutMs: number, maxBytes: number): HttpFailure {
-  if (cause === 'aborted') return failed('aborted', 'the call was cancelled', sent)
+  if (cause === 'aborted') return failed('aborted', 'the request was cancelled', sent)
   if (cause === 'timeout') return failed('timeout', `no complete response within ${durationText(timeoutMs)}`, sent)
   if (cause === 'late') return failed('timeout', 'the request could not be sent in time', false)
-  if (cause === 'invalid') return failed('unreachable', `the request cannot be made (${detail})`, false)
+  if (cause === 'invalid') return failed('unreachable', `the request could not be created (${detail})`, false)
   if (cause === 'untrusted') return failed('tls', detail, false)
   if (cause === 'too-large') return failed('malformed-answer', `the response is larger than ${maxBytes} bytes`, true)
   if (/^(?:ERR_TLS|CERT_|UNABLE_TO|DEPTH_ZERO|SELF_SIGNED|ERR_SSL|EPROTO)/.test(detail)) {
-    return failed('tls', `the secure connection was refused (${detail})`, false)
+    return failed('tls', `the TLS connection failed (${detail})`, false)
   }
   if (detail.startsWith('HPE_')) return failed('malformed-answer', `the response is not valid HTTP (${detail})`, true)
   const mayHaveArrived = (sent || cause === 'truncated') && !CONNECT_ERROR_CODES.has(detail)

@@ -185,7 +185,7 @@ function isMissingFromPath({ command, env }: ChildRequest): boolean {
 function notStartedMessage(command: string, code: string): string {
   if (code === 'ENOENT') return `${command} is not installed or not in the PATH`
   if (code === 'EACCES' || code === 'EPERM') return `${command} cannot be executed by this user`
-  if (code === 'ABORTED') return `${command} was not started: the call had been aborted`
+  if (code === 'ABORTED') return `${command} was cancelled before it started`
   return `${command} could not be started (${code})`
 }
 

@@ -28,7 +28,7 @@ export function runInSubprocess<Answer>(
   const late = setTimeout(() => fail(`took longer than ${durationText(bounds.timeoutMs)}`), bounds.timeoutMs)
   child.on('message', (answer) => resolve({ ok: true, answer: answer as Answer }))
   child.on('error', ({ message }) => fail(`could not be run (${message})`))
-  child.on('close', () => fail(`failed, or took more than ${bounds.heapMib} MiB of memory`))
+  child.on('close', () => fail(`failed or used more than ${bounds.heapMib} MiB of memory`))
   child.on('spawn', () => child.send(question))
   return promise.finally(() => {
     clearTimeout(late)

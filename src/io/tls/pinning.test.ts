@@ -30,7 +30,7 @@ describe('an unusable CA file', () => {
   test('a missing CA file is reported', () => {
     expect(loadPin({ ca: join(dir, 'none.pem') })).toEqual({
       ok: false,
-      sentence: `the CA file ${dir}/none.pem cannot be read (ENOENT)`,
+      sentence: `could not read the CA file ${dir}/none.pem (ENOENT)`,
     })
   })
 
@@ -38,7 +38,7 @@ describe('an unusable CA file', () => {
     writeFileSync(join(dir, 'ca.pem'), 'hello\n')
     expect(loadPin({ ca: join(dir, 'ca.pem') })).toMatchObject({
       ok: false,
-      sentence: expect.stringMatching(/does not begin with a certificate/),
+      sentence: expect.stringMatching(/does not begin with a PEM certificate/),
     })
   })
 
@@ -47,7 +47,7 @@ describe('an unusable CA file', () => {
     writeFileSync(join(dir, 'ca.pem'), pem)
     expect(loadPin({ ca: join(dir, 'ca.pem') })).toMatchObject({
       ok: false,
-      sentence: expect.stringMatching(/does not begin with a certificate/),
+      sentence: expect.stringMatching(/does not begin with a PEM certificate/),
     })
   })
 })

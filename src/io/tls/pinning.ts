@@ -14,14 +14,16 @@ export const tlsSchema = () =>
         z.strictObject({ verify: z.literal(false) }),
         z.strictObject({ ca: z.string().min(1) }),
         z.strictObject({
-          fingerprint: z.string().regex(FINGERPRINT, 'a SHA-256 fingerprint is 32 bytes in hex, such as AB:CD:...'),
+          fingerprint: z
+            .string()
+            .regex(FINGERPRINT, 'expected a SHA-256 fingerprint (32 bytes in hex), such as AB:CD:...'),
         }),
       ],
-      { error: 'tls is { verify: false }, { ca: PATH } or { fingerprint: SHA-256 of the certificate }' },
+      { error: 'tls must be { verify: false }, { ca: PATH } or { fingerprint: SHA-256 of the certificate }' },
     )
     .describe(
-      'How the certificate is checked: `{ verify: false }` skips the check, `{ ca: PATH }` requires a certificate from this authority (PEM) ' +
-        'for this address, and `{ fingerprint: AB:CD:... }` requires exactly this certificate (SHA-256).',
+      'How the certificate is checked: `{ verify: false }` skips the check, `{ ca: PATH }` requires a certificate that is signed by the given CA (a PEM file) ' +
+        'and matches the server’s address, and `{ fingerprint: AB:CD:... }` requires the certificate with the given SHA-256 fingerprint.',
     )
 
 export type TlsSettings = z.output<ReturnType<typeof tlsSchema>>
@@ -60,8 +62,10 @@ export function loadPin(settings: TlsSettings): LoadPinResult {
       context: contextWithoutCa,
       refusal: (socket) => {
         const got = socket.getPeerX509Certificate()?.fingerprint256
-        if (got === undefined) return 'it presented no certificate, but one is pinned'
-        return normalizeFingerprint(got) === wanted ? undefined : `its certificate is not the pinned one (it is ${got})`
+        if (got === undefined) return 'the server presented no certificate, but a fingerprint is pinned'
+        return normalizeFingerprint(got) === wanted
+          ? undefined
+          : `the server’s certificate does not match the pinned fingerprint (got ${got})`
       },
     },
   }
@@ -73,14 +77,14 @@ function loadCa(path: string): LoadPinResult {
     pem = readFileSync(path)
   } catch (error) {
     const code = (error as NodeJS.ErrnoException).code ?? 'UNKNOWN'
-    return { ok: false, sentence: `the CA file ${path} cannot be read (${code})` }
+    return { ok: false, sentence: `could not read the CA file ${path} (${code})` }
   }
   // The file is validated here, because createSecureContext skips invalid data and the error would surface only on the
   // first probe.
   try {
     new X509Certificate(pem)
   } catch {
-    return { ok: false, sentence: `the CA file ${path} does not begin with a certificate in PEM form` }
+    return { ok: false, sentence: `the CA file ${path} does not begin with a PEM certificate` }
   }
   const context = createContextWithCa(pem)
   return { ok: true, pin: { context, refusal: caVerificationError } }
@@ -95,9 +99,9 @@ function caVerificationError(socket: TLSSocket): string | undefined {
   if (socket.authorized) return undefined
   const error: unknown = socket.authorizationError
   const code = error instanceof Error ? ((error as NodeJS.ErrnoException).code ?? error.message) : String(error)
-  if (code === 'ERR_TLS_CERT_ALTNAME_INVALID') return 'its certificate is for another address'
-  if (code === 'CERT_HAS_EXPIRED') return 'its certificate has expired'
-  return `its certificate is not signed by the pinned authority (${code})`
+  if (code === 'ERR_TLS_CERT_ALTNAME_INVALID') return 'the server’s certificate was issued for a different address'
+  if (code === 'CERT_HAS_EXPIRED') return 'the server’s certificate has expired'
+  return `the server’s certificate is not signed by the configured CA (${code})`
 }
 
 const normalizeFingerprint = (fingerprint: string) => fingerprint.replaceAll(':', '').toLowerCase()

@@ -211,7 +211,11 @@ describe('a transaction', () => {
       rows.insertIncident(incident('f1'))
       rows.insertIncident(incident('f1'))
     })
-    expect(outcome).toMatchObject({ ok: false, code: 'invalid', sentence: expect.stringContaining('alerts cannot') })
+    expect(outcome).toMatchObject({
+      ok: false,
+      code: 'invalid',
+      sentence: expect.stringContaining('Could not save alerts'),
+    })
     expect(store.alerts.listIncidents({ limit: 10 })).toEqual([])
   })
 

@@ -21,7 +21,7 @@ import { notificationRows } from './notifications.ts'
 import { silenceRows } from './silences.ts'
 import { AlertSql, optionalField, parseJsonColumn, type UnreadableAlert } from './sql.ts'
 
-const WRITE_FAILED = 'The alerts cannot be written'
+const WRITE_FAILED = 'Could not save alerts'
 
 type Settings = {
   readonly wallMs: () => number
@@ -53,7 +53,7 @@ export class SqliteAlertStore implements AlertStore {
     if (incoming.length === 0) return Promise.resolve({ ok: true })
     const encoded = encodeIncoming(incoming)
     if ('json' in encoded && Number.isFinite(receivedMs)) return this.#groupCommit.add(encoded.json, receivedMs)
-    const reason = 'invalid' in encoded ? encoded.invalid : 'the time is not a number'
+    const reason = 'invalid' in encoded ? encoded.invalid : 'the timestamp is not a number'
     return Promise.resolve(failure('invalid', `${WRITE_FAILED}: an alert is malformed (${reason}).`))
   }
 

@@ -130,7 +130,7 @@ export class GroupCommit {
   add(json: string, receivedMs: number): Promise<CommitOutcome> {
     if (this.#waiting.length >= MAX_WAITING_ROWS || this.#characters + json.length > MAX_WAITING_CHARACTERS) {
       const waiting = `${this.#waiting.length} requests (${this.#characters} characters) are waiting to be written`
-      return Promise.resolve(failure('busy', `${waiting}, which is the limit. Try again later.`))
+      return Promise.resolve(failure('busy', `The alert queue is full: ${waiting}. Try again later.`))
     }
     const { promise, resolve } = Promise.withResolvers<CommitOutcome>()
     this.#waiting.push({ json, receivedMs, answer: resolve })

@@ -228,6 +228,9 @@ test('pruning returns a failure if the disk fails', () => {
   another()
   settle()
   database.exec(`create trigger trouble before delete on incident begin select raise(abort, 'no'); end`)
-  expect(retention.prune(now)).toMatchObject({ ok: false, sentence: expect.stringContaining('Old alerts cannot') })
+  expect(retention.prune(now)).toMatchObject({
+    ok: false,
+    sentence: expect.stringContaining('Could not delete old alerts'),
+  })
   expect(ids('incident')).toEqual([1, 2])
 })

@@ -72,7 +72,7 @@ export class AlertRetention {
     let removed = 0
     let after = 0
     for (let batch = 0; batch < MAX_BATCHES; batch += 1) {
-      const written = this.#writer.write('Old alerts cannot be removed', () => {
+      const written = this.#writer.write('Could not delete old alerts', () => {
         const ids = this.#expiredIds(kind, now, after, { byCount, byAge })
         this.#remove(kind, ids)
         return ids
@@ -133,7 +133,7 @@ export class AlertRetention {
    */
   #pruneSilences(now: At, even: boolean): WriteResult<PruneResult> {
     if (!even) return { ok: true, value: { removed: 0, more: false } }
-    const written = this.#writer.write('Old silences cannot be removed', () =>
+    const written = this.#writer.write('Could not delete old silences', () =>
       this.#sql.run(
         'delete from silence where id in (select id from silence where ends_ms < ? order by ends_ms limit ?)',
         now.wallMs - this.#limits.retentionMs,

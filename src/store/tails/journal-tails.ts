@@ -6,7 +6,7 @@ import { LIMITS, MAX_CHARACTERS_PER_FLUSH, newestLinesWithin } from './limits.ts
 import { MemoryJournalTails, type TailBatch } from './memory-tails.ts'
 import { TailRows } from './tail-rows.ts'
 
-const WRITE_FAILED = 'The copies of the nodes’ journals cannot be written'
+const WRITE_FAILED = 'Could not save the journal entries collected from the nodes'
 
 /** Stores journal tails in the state database, through its single writer. Data stays in memory until it is flushed. */
 export class SqliteJournalTails implements JournalTails {

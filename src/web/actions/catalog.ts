@@ -32,13 +32,13 @@ export function actionLabels(action: Action): readonly [verb: string, title: str
     case 'resume':
       return ['Resume', `Resume recovery of ${describeTarget(action.target)}`]
     case 'maintenance':
-      return ['Start maintenance', `Start maintenance of ${action.host}`]
+      return ['Start maintenance', `Start maintenance on ${action.host}`]
     case 'maintenance-end':
-      return ['End maintenance', `End maintenance of ${action.host}`]
+      return ['End maintenance', `End maintenance on ${action.host}`]
     case 'clear-lockout':
-      return ['Clear lockout', `Clear the lockout of ${action.host}`]
+      return ['Clear lockout', `Clear the lockout on ${action.host}`]
     case 'accept-device':
-      return ['Accept device', `Accept the replacement of ${action.device}`]
+      return ['Accept device', `Accept the replacement for power device ${action.device}`]
     case 'start-guest':
       return ['Start', `Start ${action.name}`]
     case 'resume-guest':
@@ -52,9 +52,9 @@ export function actionLabels(action: Action): readonly [verb: string, title: str
     case 'drill':
       return ['Run a drill', 'Run a notification drill']
     case 'disarm':
-      return ['Disarm', `Disarm the watchdog of ${action.node}`]
+      return ['Disarm', `Disarm the node watchdog on ${action.node}`]
     case 'arm':
-      return ['Arm', `Arm the watchdog of ${action.node}`]
+      return ['Arm', `Arm the node watchdog on ${action.node}`]
     case 'plan-update':
       return ['Plan', 'Check what an update would do']
     case 'run-update':
@@ -66,9 +66,9 @@ export function actionLabels(action: Action): readonly [verb: string, title: str
     case 'abort-update':
       return ['Abort update', 'Abort the update']
     case 'rehearse':
-      return ['Rehearse', 'Rehearse the power plan']
+      return ['Rehearse', 'Rehearse the shutdown plan']
     case 'postpone':
-      return ['Postpone', 'Postpone the next stage']
+      return ['Postpone', 'Postpone the next shutdown stage']
     case 'force-shutdown':
       return [`Shut down ${action.ups}`, `Shut down everything on UPS ${action.ups}`]
   }

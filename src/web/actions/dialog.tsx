@@ -65,7 +65,7 @@ function Dialog({ action, who }: { action: Action; who: Session }) {
           <>
             <p>
               {who.user === undefined
-                ? 'Log in first. Nothing is done until you confirm.'
+                ? 'Log in first. Nothing will happen until you confirm.'
                 : `${who.user.name} has read-only access. Log in as an operator to do this.`}
             </p>
             <LoginForm who={who} />
@@ -133,7 +133,9 @@ function Confirmation({ action, send }: { action: Action; send: (call: Preview['
       <div class="stack" aria-live="polite" aria-busy={checking}>
         {shown === undefined && <p class="dim">Checking what would happen…</p>}
         {shown?.changed && (
-          <Note tone="info">Something changed while this was open, so nothing was done. Please review it again.</Note>
+          <Note tone="info">
+            Something changed while this dialog was open, so nothing was done. Please review it again.
+          </Note>
         )}
         {preview && preview.will.length > 0 && (
           <div class="tight">

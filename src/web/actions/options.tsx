@@ -122,7 +122,7 @@ export function ActionOptions({ action, set, refusal }: Props) {
     case 'abort-update':
       return (
         <Checkbox
-          label="End immediately without cleaning up"
+          label="Abort immediately without cleaning up"
           value={action.force === true}
           set={(force) => set({ ...action, force })}
         />

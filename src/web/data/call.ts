@@ -42,7 +42,7 @@ export async function callApi<Value>(
     }
     const response = await fetch(toRelativeUrl(to), { ...post, redirect: 'manual', signal: request.signal })
     if (response.type === 'opaqueredirect')
-      return failure('no-reply', 'A proxy redirected the request. Reload the page to log in there.')
+      return failure('no-reply', 'A proxy redirected the request. Reload the page to log in to the proxy.')
     const answer = await response.json()
     if (response.ok) return { ok: true, value: answer }
     const { code, sentence } = answer.error ?? answer

@@ -108,7 +108,9 @@ function Screen({ screen, id, overview }: Route & { overview: Overview }) {
   const [error] = useErrorBoundary(reportError)
   if (error)
     return (
-      <Note tone="critical">Internal error: this screen could not be drawn. Reload the page. ({String(error)})</Note>
+      <Note tone="critical">
+        Internal error: this screen could not be displayed. Reload the page. ({String(error)})
+      </Note>
     )
   switch (screen) {
     case '':

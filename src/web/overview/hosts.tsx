@@ -33,7 +33,7 @@ export function Hosts({ hosts }: { hosts: readonly HostRow[] }) {
         <TextField label="Find a host" value={search} set={setSearch} />
       )}
       {found.length === 0 ? (
-        <p class="dim">{search === '' ? 'No hosts are configured.' : 'No host matches.'}</p>
+        <p class="dim">{search === '' ? 'No hosts are configured.' : 'No matching hosts.'}</p>
       ) : (
         <LongList items={found} row={(host) => <HostLine key={host.id} host={host} />} />
       )}

@@ -22,7 +22,7 @@ export function PowerStrips({ devices }: { devices: readonly DeviceRow[] }) {
       ))}
       {devices.length > shown && (
         <button type="button" onClick={() => setShown(shown * 2)}>
-          Show more of the {devices.length} power devices
+          Show more power devices ({devices.length} total)
         </button>
       )}
     </>

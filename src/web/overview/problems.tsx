@@ -62,7 +62,7 @@ function ProblemList({ title, problems }: { title: string; problems: readonly Pr
           <p class="dim">and {hidden} more</p>
         ) : (
           <button type="button" onClick={() => setShown(shown * 4)}>
-            Show more of the {problems.length}
+            Show more ({problems.length} total)
           </button>
         ))}
     </Card>
@@ -74,7 +74,7 @@ export function describeAge({ kind, since, silenced, acknowledgedBy }: ProblemRo
     // The title of a power failure or an update names the current stage, so the text must make clear that the age
     // refers to the whole problem.
     kind === 'power' || kind === 'update'
-      ? `${kind === 'power' ? 'mains failed' : 'started'} ${roughAgeOf(since)} ago`
+      ? `${kind === 'power' ? 'power failed' : 'started'} ${roughAgeOf(since)} ago`
       : `for ${roughAgeOf(since)}`,
     silenced && 'silenced',
     acknowledgedBy && `acknowledged by ${acknowledgedBy}`,

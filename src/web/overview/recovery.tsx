@@ -27,14 +27,14 @@ export function RecoveryCard({ mode, requests, hosts }: Pick<Overview, 'mode' | 
       <DefinitionList
         rows={[
           [
-            'Last proved',
+            'Last verified',
             joinWithDots(
               ...proofs.slice(0, MAX_PROOFS),
               proofs.length > MAX_PROOFS && `${proofs.length - MAX_PROOFS} more`,
             ),
           ],
           [
-            'Never proved',
+            'Never verified',
             someNames(
               switched
                 .filter(({ proved }) => proved === undefined)

@@ -63,7 +63,7 @@ export function UpdatesCard({ updates, pendingUpdates }: Pick<Overview, 'updates
 }
 
 function PendingUpdates({ nodes }: { nodes: Overview['pendingUpdates'] }) {
-  if (nodes.length === 0) return <p class="sentences">The pending updates are not known. Plan lists them.</p>
+  if (nodes.length === 0) return <p class="sentences">Pending updates are unknown. Click Plan to list them.</p>
   const byWork = Map.groupBy(nodes, ({ packages, needsReboot }) =>
     joinWithDots(!!packages && `${count(packages, 'update')} pending`, needsReboot && 'reboot needed'),
   )

@@ -21,7 +21,7 @@ const DAY_TONES: Readonly<Record<string, Tone>> = {
 /** Draws one mark for each probe round, with the newest on the right. */
 export function RoundsBar({ answers }: Pick<HostRow, 'answers'>) {
   const replies = [...answers].filter((round) => round === ROUND_SYMBOLS.all || round === ROUND_SYMBOLS.some).length
-  const label = `Replied in ${replies} of the last ${count(answers.length, 'round')}`
+  const label = `Responded to ${replies} of the last ${count(answers.length, 'check')}`
   return <Marks symbols={answers.padStart(HISTORY_BAR_ROUNDS)} tones={ROUND_TONES} label={label} />
 }
 

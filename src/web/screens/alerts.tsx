@@ -60,7 +60,7 @@ function Channels() {
           <>
             {channels.length === 0 ? (
               <p>
-                No channel is configured. Add one with <code>proxmox-watchdog setup notifications</code>.
+                No notification channel is configured. Add one with <code>proxmox-watchdog setup notifications</code>.
               </p>
             ) : (
               <ul class="items">
@@ -94,7 +94,7 @@ function Channel({ name, type, failing, queued, dead, lastDelivered }: Notificat
           type !== name && type,
           lastDelivered ? `last delivered ${durationText(lastDelivered.agoMs)} ago` : 'nothing delivered yet',
           queued > 0 && `${queued} waiting`,
-          dead > 0 && `${dead} never arrived`,
+          dead > 0 && `${dead} undelivered`,
         )}
       </p>
     </li>

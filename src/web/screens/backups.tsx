@@ -22,7 +22,7 @@ const STATES: Readonly<Record<BackupState, readonly [Tone, string]>> = {
   overdue: ['warning', 'overdue'],
   skipped: ['warning', 'skipped'],
   unknown: ['warning', 'unknown'],
-  'no-job': ['warning', 'without a job'],
+  'no-job': ['warning', 'no backup job'],
   exempt: ['unknown', 'not expected'],
 }
 
@@ -100,7 +100,7 @@ function GuestLine({ guest }: { guest: GuestBackups }) {
           <Badge tone={STATES[state][0]}>{STATES[state][1]}</Badge>
         </p>
         <p class="row dim">
-          {lastGood ? `last good ${roughDuration(lastGood.agoMs)} ago` : 'no backup known'}
+          {lastGood ? `last successful backup ${roughDuration(lastGood.agoMs)} ago` : 'no backup found'}
           {runs.length > 0 && (
             <span class="runs" role="img" aria-label={`${failures} of the last ${count(runs.length, 'run')} failed`}>
               {runs.toReversed().map(({ ended, ok, error }) => (
@@ -122,7 +122,7 @@ function GuestLine({ guest }: { guest: GuestBackups }) {
 function Jobs({ jobs }: Pick<Backups, 'jobs'>) {
   return (
     <Card title="Jobs">
-      {jobs.length === 0 && <p class="dim">No backup job is known. Add one in Proxmox under Datacenter, Backup.</p>}
+      {jobs.length === 0 && <p class="dim">No backup jobs found. Add one in Proxmox under Datacenter → Backup.</p>}
       <ul class="items">
         {jobs.map(({ cluster, id, enabled, schedule, storage, guests, state, lastRun, next }) => (
           <li key={`${cluster}/${id}`}>
@@ -134,7 +134,7 @@ function Jobs({ jobs }: Pick<Backups, 'jobs'>) {
             <p class="dim">
               {joinWithDots(
                 lastRun && `last ran ${roughDuration(lastRun.agoMs)} ago`,
-                next && `next in ${roughDuration(next.inMs)}`,
+                next && `next run in ${roughDuration(next.inMs)}`,
               )}
             </p>
           </li>

@@ -69,7 +69,7 @@ export function EventsScreen({ host: linked, overview }: { host: string; overvie
         ) : (
           events?.length === MAX_EVENTS && (
             <p class="dim">
-              Only the newest {MAX_EVENTS} events were searched. Choose a host or a code to look further back.
+              Only the newest {MAX_EVENTS} events were searched. Filter by host or event code to search further back.
             </p>
           )
         )}

@@ -14,7 +14,7 @@ export function FiringAlerts({ alerts, total }: { alerts: readonly AlertRow[]; t
   return (
     <Card title="Firing alerts">
       {alerts.length === 0 ? (
-        <p class="dim">Nothing is firing.</p>
+        <p class="dim">No alerts are firing.</p>
       ) : (
         <LongList items={alerts} row={(alert) => <AlertLine key={alert.id} alert={alert} />} />
       )}

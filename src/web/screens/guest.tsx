@@ -43,7 +43,7 @@ function Guest({ guest, overview }: { guest: GuestDetails; overview: Overview })
           <Graphs subject={{ cluster, target: id.slice(cluster.length + 1) }} />
           <Card title="Events">
             {events.length === 0 ? (
-              <p class="dim">Nothing has happened to this guest recently.</p>
+              <p class="dim">No recent events for this guest.</p>
             ) : (
               <DatedTimeline
                 entries={events.map(({ at, tone, sentence }) => ({ at, tone, text: <InlineText text={sentence} /> }))}

@@ -71,7 +71,7 @@ export function GuestsScreen({ cluster, overview }: { cluster: string; overview:
 
 function GuestTable({ guests, namesCluster }: { guests: readonly GuestRow[]; namesCluster: boolean }) {
   const [{ column, isDescending }, setOrder] = useState({ column: BY_STATE, isDescending: false })
-  if (guests.length === 0) return <p class="dim">No guest matches.</p>
+  if (guests.length === 0) return <p class="dim">No matching guests.</p>
   const sorted = guests.toSorted(
     (one, other) => compare(column.key(one), column.key(other)) * (isDescending ? -1 : 1) || one.vmid - other.vmid,
   )

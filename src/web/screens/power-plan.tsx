@@ -89,7 +89,7 @@ function Forecast({ risks, clusters, timeline, assumptions }: PowerPlan) {
 function HostRuntimesCard({ hosts }: Pick<PowerPlan, 'hosts'>) {
   const longestMs = Math.max(1, ...hosts.map((host) => host.lostPowerAfterMs ?? host.offAfterMs ?? 0))
   return (
-    <Card title="How long each host runs">
+    <Card title="How long each host stays up">
       <LongList
         items={hosts}
         row={({ host, stage, offAfterMs, lostPowerAfterMs }) => {

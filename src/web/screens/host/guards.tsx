@@ -14,8 +14,8 @@ export function Guards({ report }: { report: HostReport }) {
         {notable.length > 0
           ? 'An automatic power cycle is blocked:'
           : isBlocked
-            ? 'The host is healthy, so it is not power-cycled.'
-            : 'No guard blocks a power cycle.'}
+            ? 'The host is healthy, so it will not be power-cycled.'
+            : 'No safety guard is blocking a power cycle.'}
       </p>
       <StatusList remarks={notable.map(({ sentence }) => ({ tone: 'info', sentence }))} />
       <details>

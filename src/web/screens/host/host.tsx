@@ -56,7 +56,9 @@ function Host({ host, overview }: { host: HostRow; overview: Overview }) {
         <div class="stack">
           <Card title="Last 30 days" aside={<b>{formatAvailability(availability.ratio)}</b>}>
             <DaysBar {...availability} />
-            <p class="dim">{describeDowntime(availability.downMs)}. Maintenance and other planned work do not count.</p>
+            <p class="dim">
+              {describeDowntime(availability.downMs)}. Maintenance and other planned work are not counted as downtime.
+            </p>
           </Card>
           {node !== undefined && (
             <>
@@ -69,7 +71,7 @@ function Host({ host, overview }: { host: HostRow; overview: Overview }) {
             title="Events"
             aside={
               <a class="more" href={linkTo('events', id)}>
-                All events of this host
+                All events for this host
               </a>
             }
           >

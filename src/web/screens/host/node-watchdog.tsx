@@ -16,10 +16,10 @@ const MAX_STEPS = 6
 type Node = { cluster: string; node: string }
 
 const FENCING_STATES = {
-  armed: ['ok', 'HA uses the node’s own watchdog, so the node resets itself if it loses quorum.'],
-  idle: ['unknown', 'HA runs no services on this node, so the node does not reset itself if it loses quorum.'],
-  disarmed: ['warning', 'HA is disarmed. The node does not reset itself, and HA recovers no guests.'],
-  unknown: ['unknown', 'The cluster has not recently reported the HA state of this node.'],
+  armed: ['ok', 'HA is using the node’s own watchdog, so the node will reset itself if it loses quorum.'],
+  idle: ['unknown', 'No HA services are running on this node, so it will not reset itself if it loses quorum.'],
+  disarmed: ['warning', 'HA is disarmed. The node will not reset itself, and HA will not recover any guests.'],
+  unknown: ['unknown', 'The cluster has not recently reported this node’s HA state.'],
 } as const
 
 export function NodeWatchdog({ cluster, node, fencing }: Node & Pick<NodeSummary, 'fencing'>) {
@@ -55,7 +55,7 @@ export function NodeWatchdog({ cluster, node, fencing }: Node & Pick<NodeSummary
         <ActionButton action={{ order: 'disarm', cluster, node, forMs: DEFAULT_DURATION_MS }} />
       </div>
       <details onToggle={({ currentTarget }) => setInspecting(currentTarget.open)}>
-        <summary>Inspect it on the node</summary>
+        <summary>Inspect the node’s watchdog</summary>
         {inspecting && <WatchdogInspection cluster={cluster} node={node} working={work.value?.working} />}
       </details>
     </Card>
