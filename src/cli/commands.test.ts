@@ -40,7 +40,7 @@ describe('commands that read', () => {
   it('explain describes a host, and reports an unknown one', async () => {
     expect((await ask('explain', 'PVE2')).out).toMatch(/^pve2 has been down for /)
     expect(hostReport.parse(JSON.parse((await ask('explain', 'pve2', '--json')).out)).host.name).toBe('pve2')
-    expect(await ask('explain', 'pve9')).toEqual({ code: 1, out: '', err: 'No host called pve9 is watched.\n' })
+    expect(await ask('explain', 'pve9')).toEqual({ code: 1, out: '', err: 'There is no host named pve9.\n' })
   })
 
   it('events applies its filters', async () => {

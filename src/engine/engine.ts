@@ -142,7 +142,7 @@ export class Engine {
       return Promise.resolve({
         ok: false,
         code: 'stopping',
-        sentence: 'The watchdog is stopping: it accepts no requests.',
+        sentence: 'The watchdog is stopping and no longer accepts requests.',
       })
     }
     return new Promise((resolve) => {
@@ -203,7 +203,7 @@ export class Engine {
     if (incoming.length > 0) this.#parts.onIncoming?.(incoming, outcome.ok)
     if (outcome.ok && before) return
     if (outcome.ok) this.#recordStoreHealth(true, 'The state database is writable again.')
-    else this.#recordStoreHealth(false, `The state cannot be written (${outcome.code}): ${outcome.sentence}`)
+    else this.#recordStoreHealth(false, `Cannot write to the state database (${outcome.code}): ${outcome.sentence}`)
   }
 
   #runEffect(effect: Effect, committed: boolean): void {
@@ -283,7 +283,8 @@ export class Engine {
   }
 
   #preparePowerOff(command: Command, committed: boolean): CommandResult | undefined {
-    if (!committed) return notSentResult('store-unavailable', 'The state could not be written, so nothing was sent.')
+    if (!committed)
+      return notSentResult('store-unavailable', 'Could not write to the state database, so the command was not sent.')
     const operation = this.state.intents[command.intent]
     if (command.op !== 'off' || operation?.kind !== 'cycle') return undefined
     const put = this.#parts.breadcrumbs.put({
@@ -309,7 +310,7 @@ export class Engine {
   async #runCommittedAction(action: PlanAction | UpdateAction, committed: boolean): Promise<void> {
     const isInTerm = this.#sameTermCheck()
     const result: ActionResult = !committed
-      ? failedAction('store-unavailable', 'The state could not be written, so the action was not started.')
+      ? failedAction('store-unavailable', 'Could not write to the state database, so the action was not started.')
       : await this.#run(action)
     if (isInTerm()) this.feed({ kind: 'action-result', action: action.id, result })
   }
@@ -376,7 +377,7 @@ function isPersistentOrder(input: Input): boolean {
 /** Adds a warning to a successful response, saying that the command is in effect but has not been stored. */
 function withNotStoredWarning(effect: Effect): Effect {
   if (effect.kind !== 'answer' || !effect.ok) return effect
-  const sentence = `${effect.sentence} This is in effect but not stored, because the state cannot be written. Free space on its disk; if the watchdog restarts before that, repeat the command.`
+  const sentence = `${effect.sentence} The change is in effect but was not stored, because the state database is not writable. Free up disk space. If the watchdog restarts before you do, repeat the command.`
   return { ...effect, code: 'not-stored', sentence }
 }
 

@@ -63,7 +63,7 @@ export class RoundScheduler {
       if (this.#lagMs > intervalMs) dueMs = this.#clock.now().monoMs
       if (this.#lagMs > intervalMs * LATE_FRACTION) {
         this.#lateRounds += 1
-        this.#onLate(`A round started ${Math.round(this.#lagMs)} ms late.`, false)
+        this.#onLate(`A host check started ${Math.round(this.#lagMs)} ms late.`, false)
       }
       this.#startRound(intervalMs)
       dueMs += intervalMs
@@ -82,7 +82,7 @@ export class RoundScheduler {
       this.#lateRounds += 1
       const fatal = this.#skippedInARow >= MAX_SKIPPED_ROUNDS
       this.#onLate(
-        `A probe round was skipped because the previous one had not finished (${this.#skippedInARow} in a row).`,
+        `A host check was skipped because the previous one had not finished (${this.#skippedInARow} in a row).`,
         fatal,
       )
       return

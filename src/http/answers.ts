@@ -38,7 +38,7 @@ export async function bodyOf<T>(context: Context, schema: z.ZodType<T>): Promise
   try {
     body = await context.req.json()
   } catch {
-    return { ok: false, sentence: 'The body is not JSON.' }
+    return { ok: false, sentence: 'The request body is not valid JSON.' }
   }
   return parse(schema, body)
 }
@@ -46,8 +46,8 @@ export async function bodyOf<T>(context: Context, schema: z.ZodType<T>): Promise
 /** Returns the message for an oversized body, with its size (if known) and the limit. */
 export function bodyTooLarge(bytes: number | undefined, maxBytes: number): string {
   const max = formatThousands(maxBytes)
-  if (bytes === undefined) return `The body of the request is larger than ${max} bytes`
-  return `The body of the request has ${formatThousands(bytes)} bytes, but the limit is ${max}`
+  if (bytes === undefined) return `The request body is larger than ${max} bytes`
+  return `The request body is ${formatThousands(bytes)} bytes, but the limit is ${max}`
 }
 
 /** Formats a number with thousands separators, such as `4,194,304`. */

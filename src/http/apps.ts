@@ -68,7 +68,7 @@ function addReadRoutes(app: Hono, daemon: Daemon): void {
     const name = context.req.param('host')
     const report = hostReportOf(daemon, name)
     return report === undefined
-      ? errorResponse(context, 'no-such-host', `No host called ${name} is watched.`)
+      ? errorResponse(context, 'no-such-host', `There is no host named ${name}.`)
       : routeResponse(context, 'host', report)
   })
   app.get(ROUTES.events.path, async (context) => {

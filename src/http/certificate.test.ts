@@ -46,7 +46,7 @@ it('a renewed certificate is served without a restart, and an incomplete renewal
       .status('/healthz')
       .then(Boolean, () => false),
   )
-  expect(served.notices[0]).toMatch(/does not belong to the certificate.*stays in use/)
+  expect(served.notices[0]).toMatch(/does not match the certificate.*is still in use/)
 })
 
 it('with TLS, cookies are secure, bad requests are explained, and plain HTTP gets no response', async () => {
@@ -71,7 +71,7 @@ it('until the TLS files are usable, the port stays closed and the socket works',
   expect(http.socket.ok).toBe(true)
   expect(http.tcp()).toMatchObject({ sentence: expect.stringContaining('key.pem cannot be read (ENOENT)') })
   writeFileSync(tls.keyFile, '')
-  expect(await http.retryTcp()).toMatchObject({ sentence: expect.stringContaining('unencrypted key as PEM') })
+  expect(await http.retryTcp()).toMatchObject({ sentence: expect.stringContaining('unencrypted key in PEM format') })
   writeFileSync(tls.keyFile, first.key)
   expect((await http.retryTcp()).ok).toBe(true)
 })

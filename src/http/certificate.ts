@@ -47,7 +47,7 @@ function watchCertificate(server: HttpsServer, files: TlsFiles, first: KeyPair, 
       inUse = read.pair
       server.setSecureContext(inUse)
     }
-    if (!read.ok && read.sentence !== reported) onNotice?.(`${read.sentence} The previous certificate stays in use.`)
+    if (!read.ok && read.sentence !== reported) onNotice?.(`${read.sentence} The previous certificate is still in use.`)
     reported = read.ok ? undefined : read.sentence
   }, CERTIFICATE_CHECK_MS)
   server.once('close', () => clearInterval(timer))
@@ -63,13 +63,15 @@ async function readKeyPair(
     const pair = { cert: await readFile(certificateFile, 'utf8'), key: await readFile(keyFile, 'utf8') }
     if (pair.cert === known?.cert && pair.key === known.key) return { ok: true, pair: known }
     if (!new X509Certificate(pair.cert).checkPrivateKey(createPrivateKey(pair.key))) {
-      return unusable(`the key in ${keyFile} does not belong to the certificate in ${certificateFile}`)
+      return unusable(`the key in ${keyFile} does not match the certificate in ${certificateFile}`)
     }
     createSecureContext(pair)
     return { ok: true, pair }
   } catch (error) {
     const { code, path } = error as NodeJS.ErrnoException
     if (path !== undefined) return unusable(`${path} cannot be read (${code})`)
-    return unusable(`${certificateFile} and ${keyFile} must hold a certificate and an unencrypted key as PEM (${code})`)
+    return unusable(
+      `${certificateFile} and ${keyFile} must contain a certificate and an unencrypted key in PEM format (${code})`,
+    )
   }
 }

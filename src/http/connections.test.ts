@@ -76,7 +76,7 @@ describe('when many connections are open', () => {
     const crowd = new Crowd()
     crowd.server.emit('error', Object.assign(new Error(), { syscall: 'listen', code: 'EADDRINUSE' }))
     crowd.server.emit('error', Object.assign(new Error(), { syscall: 'accept', code: 'EMFILE' }))
-    expect(crowd.said).toEqual(['New connections cannot be accepted (EMFILE), with 0 open.'])
+    expect(crowd.said).toEqual(['Cannot accept new connections (EMFILE); 0 currently open.'])
   })
 
   it('the client with the most connections is logged once a minute', () => {

@@ -140,7 +140,7 @@ export class Connections {
     const [from, held] = this.#busiestClient()
     this.#rules.onNotice?.(
       `${this.#openConnections.size} connections are open at once, ${held} of them from ${from}; the limit is ${MAX_CONNECTIONS}. ` +
-        `The longest idle ones are closed to make room (${this.#evictedCount} since the last warning). ` +
+        `The connections that have been idle longest are being closed to make room (${this.#evictedCount} since the last warning). ` +
         'A client at that address is probably not closing its connections.',
     )
     this.#lastWarningMs = nowMs
@@ -153,7 +153,7 @@ export class Connections {
     if (syscall !== 'accept' || nowMs - this.#lastWarningMs < WARNING_INTERVAL_MS) return
     this.#lastWarningMs = nowMs
     this.#rules.onNotice?.(
-      `New connections cannot be accepted (${code ?? message}), with ${this.#openConnections.size} open.`,
+      `Cannot accept new connections (${code ?? message}); ${this.#openConnections.size} currently open.`,
     )
   }
 
@@ -172,7 +172,7 @@ const KIBIBYTE = 1024
 const CLIENT_ERRORS: Readonly<Record<string, readonly [string, string]>> = {
   HPE_HEADER_OVERFLOW: [
     '431 Request Header Fields Too Large',
-    `The URL and headers of the request are larger than ${maxHeaderSize / KIBIBYTE} KiB in total.`,
+    `The request URL and headers are larger than ${maxHeaderSize / KIBIBYTE} KiB in total.`,
   ],
   ERR_HTTP_REQUEST_TIMEOUT: ['408 Request Timeout', 'Timed out waiting for the complete request.'],
 }

@@ -155,8 +155,8 @@ export async function listenSocket(
   if (bytes > MAX_SOCKET_PATH_BYTES) {
     return failure(
       'socket-path-too-long',
-      `The path of the control socket is ${bytes} bytes long, but the limit is ${MAX_SOCKET_PATH_BYTES}: ` +
-        `choose a shorter state directory than ${path.replace(/\/[^/]*$/, '')}.`,
+      `The control socket path is ${bytes} bytes long, but the limit is ${MAX_SOCKET_PATH_BYTES}: ` +
+        `choose a state directory with a shorter path than ${path.replace(/\/[^/]*$/, '')}.`,
     )
   }
   const inTheWay = await removeStaleSocket(path)
@@ -196,7 +196,7 @@ async function removeStaleSocket(path: string): Promise<ServerListenResult | und
   if (!stat.isSocket()) {
     return failure(
       'socket-not-ours',
-      `${path} exists and is not a socket. Move it away, because the control socket needs this path.`,
+      `${path} exists and is not a socket. Move or rename it, because the control socket needs this path.`,
     )
   }
   const knock = await probeSocket(path)
@@ -205,7 +205,7 @@ async function removeStaleSocket(path: string): Promise<ServerListenResult | und
     const why = knock === undefined ? 'another process is listening on it' : `it could not be checked (${knock})`
     return failure(
       'socket-in-use',
-      `The control socket ${path} is taken: ${why}. Each watchdog needs its own state directory.`,
+      `The control socket ${path} is in use: ${why}. Each watchdog needs its own state directory.`,
     )
   }
   try {
@@ -234,7 +234,7 @@ function probeSocket(path: string): Promise<string | undefined> {
 
 function socketFailure(path: string, error: NodeJS.ErrnoException): ServerListenResult {
   if (error.code === 'EADDRINUSE') {
-    return failure('socket-in-use', `The control socket ${path} is taken: another process has just created it.`)
+    return failure('socket-in-use', `The control socket ${path} is in use: another process has just created it.`)
   }
   return failure('socket-failed', `The control socket ${path} cannot be created (${error.code ?? error.message}).`)
 }

@@ -32,7 +32,7 @@ test('accounts can be managed before the first start and while the daemon runs, 
     needsRestart: [],
   })
   await daemon.reports('operator-asked', ({ sentence }) =>
-    sentence.startsWith('web:anna asked for a configuration reload'),
+    sentence.startsWith('web:anna requested a configuration reload'),
   )
   expect((await daemon.get('/metrics')).status).toBe(401)
   const token = (await command('tokens add prometheus')).out.trim()

@@ -71,7 +71,9 @@ test('an unfed watchdog is found, set up and tested, a hung VM is recovered, and
     shows('ok', /blacklisted in .*\(debian\).*RuntimeWatchdogSec/s),
   )
   expect(await run('guests watchdog status db --os windows')).toEqual(shows('ok', /Set-Service/))
-  expect(await run('guests watchdog status web --cluster other')).toEqual(shows('no', /No cluster is called other/))
+  expect(await run('guests watchdog status web --cluster other')).toEqual(
+    shows('no', /There is no cluster named other/),
+  )
   expect(await run('guests watchdog test web --confirm web')).toEqual(shows('no', /cannot be tested/))
   expect(JSON.parse((await run('guests watchdog enable 100 --inside --json')).text)).toMatchObject({ verdict: 'fed' })
   expect((await run('audit')).text).not.toContain('is not being fed')

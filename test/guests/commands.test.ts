@@ -82,7 +82,7 @@ test('enable names what is wrong with the guest or the token', async () => {
   ]
   const { commands } = await openGuestSite({ others, privileges: ['Sys.Audit', 'VM.Audit', 'VM.Config.Options'] })
   const refusals = {
-    '../1': 'No guest is called',
+    '../1': 'There is no guest named',
     twin: 'qemu/101 in main and lxc/102',
     102: 'container',
     WEB: 'VM.Config.HWType',

@@ -119,13 +119,13 @@ test('only 32 of 40 annotations are kept, with a note', async () => {
   await post('alertmanager', JSON.stringify({ alerts: [{ labels: { alertname: 'X' }, annotations }] }))
   const { watchdog_cut: note, ...kept } = alerting.alerts[0]?.annotations ?? {}
   expect(Object.keys(kept)).toHaveLength(32)
-  expect(note).toBe('annotations left out: 8 (32 are kept)')
+  expect(note).toBe('annotations dropped: 8 (the limit is 32)')
 })
 
 test('unknown fields that are too long are replaced by a note, and the alert is kept', async () => {
   await post('alertmanager', JSON.stringify({ alerts: [{ labels: { alertname: 'X' }, dump: 'x'.repeat(16_384) }] }))
   expect(alerting.alerts).toMatchObject([{ labels: { alertname: 'X' } }])
   const kept = JSON.stringify(alerting.alerts[0]?.extra)
-  expect(kept).toMatch(/"watchdog_cut":"[^"]*left out: the limit is 16,384"/)
+  expect(kept).toMatch(/"watchdog_cut":"[^"]*dropped: the limit is 16,384 characters"/)
   expect(kept).not.toContain('dump')
 })

@@ -82,11 +82,11 @@ test.each([
 test('a full storage stops the run without checking for backups', async (context) => {
   const tank = Object.assign(lab.world.storages[0] ?? {}, { full: true })
   context.onTestFinished(() => void Object.assign(tank, { full: false }))
-  expect(await protect(101)).toEqual({ ok: false, sentence: 'No snapshot of web could be taken: out of space.' })
+  expect(await protect(101)).toEqual({ ok: false, sentence: 'Could not take a snapshot of web: out of space.' })
 })
 
 test.each([
-  [101, 'does not have the tag auto-rollback'],
+  [101, 'does not have the auto-rollback tag'],
   [100, 'runs the watchdog itself'],
 ])('guest %i is never rolled back: it %s', async (vmid, words) => {
   const point = await protect(vmid)

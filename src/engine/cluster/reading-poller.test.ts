@@ -55,7 +55,7 @@ it('after a slow request hangs, its node gets no slow request for a while, and t
   const first = await pass(14)
   expect(first).toMatchObject({ 'fans pve1': 1, 'quick pve1': 3, 'disks pve2': 3 })
   expect(first['disks pve1']).toBeUndefined()
-  expect(poller.records.get('disks/pve1')?.error?.sentence).toMatch(/paused, because the one for the fans/)
+  expect(poller.records.get('disks/pve1')?.error?.sentence).toMatch(/paused because the request for the fans/)
   const later = await pass(600)
   expect(later['fans pve1']).toBe(2)
   expect(later['disks pve1']).toBeGreaterThan(80)

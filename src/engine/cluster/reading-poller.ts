@@ -140,7 +140,7 @@ export class ReadingPoller {
     const count = (hangs.get(hung) ?? 0) + 1
     hangs.set(hung, count)
     const total = [...hangs.values()].reduce((sum, each) => sum + each, 0)
-    const sentence = `Slow requests are paused, because the one for ${hung.what} got no response.`
+    const sentence = `Slow requests are paused because the request for ${hung.what} got no response.`
     for (const reading of this.#readingsOf(schedule).filter(({ isSlow }) => isSlow === true)) {
       const pauseMs = Math.max(nth(HUNG_NODE_PAUSE_MS, total), reading === hung ? nth(HUNG_RETRY_MS, count) : 0)
       dueMs.set(reading, Math.max(dueMs.get(reading) ?? 0, at.monoMs + pauseMs))

@@ -104,21 +104,22 @@ export class GuestCommands implements GuestWatchdogs {
   #find({ guest: given, cluster }: GuestName): GuestWatchdogResult<Target> {
     const same = (a: string, b: string) => a.toLowerCase() === b.toLowerCase()
     const monitors = this.#monitors().filter(({ parts }) => cluster === undefined || same(parts.watch.cluster, cluster))
-    if (monitors.length === 0) return failure('no-such-target', `No cluster is called ${cluster}.`)
+    if (monitors.length === 0) return failure('no-such-target', `There is no cluster named ${cluster}.`)
     const notLeader = monitors[0]?.parts.gate?.refusal()
     if (notLeader !== undefined) return failure('refused', notLeader)
     const all = monitors.flatMap((monitor) => monitor.parts.model().guests.map((guest) => ({ monitor, guest })))
-    if (all.length === 0) return failure('unavailable', 'No guests are known yet. Check proxmox-watchdog cluster.')
+    if (all.length === 0)
+      return failure('unavailable', 'No guests have been discovered yet. See `proxmox-watchdog cluster`.')
     const matches = all.filter(({ guest }) => [guest.id, `${guest.vmid}`, guest.name].some((each) => same(each, given)))
     const [target] = matches
     if (target === undefined)
-      return failure('no-such-target', `No guest is called ${given}. See proxmox-watchdog guests.`)
+      return failure('no-such-target', `There is no guest named ${given}. See \`proxmox-watchdog guests\`.`)
     if (matches.length > 1) {
       const names = matches.slice(0, 5).map(({ guest, monitor }) => `${guest.id} in ${monitor.parts.watch.cluster}`)
-      return failure('no-such-target', `${given} matches ${list(names)}. Give its ID, and --cluster if needed.`)
+      return failure('no-such-target', `${given} matches ${list(names)}. Specify the VMID, and --cluster if needed.`)
     }
     if (target.guest.type === 'qemu') return { ok: true, value: target }
-    return failure('refused', `${guestTitle(target.guest)} is a container. Only VMs have a watchdog of their own.`)
+    return failure('refused', `${guestTitle(target.guest)} is a container. Only VMs can have a watchdog device.`)
   }
 }
 
@@ -159,14 +160,14 @@ async function changeWatchdogDevice(
   if (isSameDevice(device, settings.value.next)) return statusOf(target)
   const result = await monitor.parts.act('order', guest, { do: 'set-watchdog', device })
   if (result.outcome !== 'done') return toGuestFailure(result)
-  const what = device === undefined ? 'disabled the watchdog' : `enabled the watchdog (action ${device.action})`
-  monitor.tracks.report(guest, { code: 'guest-watchdog-changed', sentence: `${by} ${what} of ${guestOnNode(guest)}.` })
+  const what = device === undefined ? 'disabled the watchdog' : `enabled the watchdog (action: ${device.action})`
+  monitor.tracks.report(guest, { code: 'guest-watchdog-changed', sentence: `${by} ${what} for ${guestOnNode(guest)}.` })
   return statusOf(target)
 }
 
 function toGuestFailure({ code, sentence }: Omit<CodedFailure, 'ok'>): GuestWatchdogResult<never> {
   if (code !== 'forbidden') return failure(code === 'server-error' ? 'refused' : 'unavailable', sentence)
   const remedy =
-    'Set guests.watchdogPrivileges to manage, and run the commands that proxmox-watchdog proxmox role prints.'
+    'Set guests.watchdogPrivileges to manage, and run the commands printed by `proxmox-watchdog proxmox role`.'
   return failure('refused', `${sentence} ${remedy}`)
 }

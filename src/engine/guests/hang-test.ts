@@ -104,7 +104,7 @@ export class HangTest {
       const took = durationText(elapsedMs(began, clock.now()))
       return this.#finishTest(
         'passed',
-        `was reset by its watchdog, was back after ${took}, and is feeding the watchdog again.`,
+        `was reset by its watchdog, came back after ${took}, and is feeding the watchdog again.`,
       )
     }
     this.#finishTest('failed', describeTimeout(before, boot, limitMs))
@@ -123,6 +123,6 @@ export class HangTest {
 }
 
 function describeTimeout(before: GuestBoot, boot: GuestBoot | undefined, limitMs: number): string {
-  if (boot === undefined) return `is not back after ${durationText(limitMs)}. Check its console.`
+  if (boot === undefined) return `did not come back within ${durationText(limitMs)}. Check its console.`
   return boot.id === before.id ? 'did not hang.' : 'is back, but nothing is feeding its watchdog after the reboot.'
 }

@@ -141,7 +141,7 @@ export class GuestMonitor {
     const outcome = await this.parts.vms.samples(node)
     if (!outcome.ok) {
       const isNews = !this.#unreadableNodes.has(node) && outcome.code !== 'aborted'
-      if (isNews) this.parts.log('warn', `Cannot watch the VMs of ${node} for hangs and resets: ${outcome.sentence}`)
+      if (isNews) this.parts.log('warn', `Cannot monitor the VMs on ${node} for hangs and resets: ${outcome.sentence}`)
       this.#unreadableNodes.add(node)
       return []
     }

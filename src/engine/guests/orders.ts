@@ -78,7 +78,7 @@ export class GuestOrderService implements GuestOrders {
     const { clock, state, watches, targetOf } = this.#parts
     const watch = watches().find((each) => each.cluster === cluster)
     if (watch === undefined)
-      return { hold: { code: 'no-such-cluster', sentence: `No Proxmox cluster called ${cluster} is configured.` } }
+      return { hold: { code: 'no-such-cluster', sentence: `No Proxmox cluster named ${cluster} is configured.` } }
     const [permissions] = await Promise.all([watch.permissions(), watch.refresh(['resources', 'tasks', 'storage'])])
     const model = buildClusterModel(watch.views(), clock.now(), watch.pollMs)
     const guest = model.guests.find((each) => each.id === id)

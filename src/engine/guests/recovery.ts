@@ -4,7 +4,7 @@ import type { Hold } from '../../core/codes.ts'
 import { pausedVmAdvice } from '../../core/guests/diagnosis.ts'
 import { decideRecovery, isExcludedFromRecovery, type RecoveryDecision } from '../../core/guests/recover.ts'
 import { inactiveMs, isPossiblyHung, recordAgentPing, recordProbeReplies } from '../../core/guests/signs.ts'
-import { count, durationText } from '../../core/phrase.ts'
+import { durationText } from '../../core/phrase.ts'
 import type { GuestMonitorState } from '../../core/state/features/guests.ts'
 import { type At, elapsedMs } from '../../core/time.ts'
 import type { GuestParts } from './parts.ts'
@@ -87,7 +87,7 @@ export class GuestRecovery {
     if (!look.ok) return unsure(look.sentence)
     if (!sample.ok) return unsure(sample.sentence)
     const { config, tasks } = look.value
-    if (tasks === undefined) return unsure(`The tasks of ${guest.node} cannot be read.`)
+    if (tasks === undefined) return unsure(`Could not fetch the task list from ${guest.node}.`)
     if (elapsedMs(began, clock.now()) > FINAL_CHECK_LIMIT_MS) return unsure(`${guest.node} is responding too slowly.`)
     this.#tracks.applySample(guest, sample.value)
     const model = this.#parts.model()
@@ -111,8 +111,8 @@ export class GuestRecovery {
         sentence: 'The reset could not be recorded on disk.',
       })
     }
-    const today = `That makes ${count(charged.record.resets.length, 'reset')} in 24 hours.`
-    const sentence = `${guestOnNode(guest)} is hung and is being reset: ${signs}, and it no longer answers probes. ${today}`
+    const today = `This is reset number ${charged.record.resets.length} in the last 24 hours.`
+    const sentence = `${guestOnNode(guest)} is hung and is being reset: ${signs}, and it no longer responds to probes. ${today}`
     this.#tracks.report(guest, { code: 'guest-recovering', sentence })
     const result = await this.#parts.act('guest-recovery', guest, { do: 'reset-vm' })
     if (result.outcome === 'done') {

@@ -148,7 +148,7 @@ export class DisarmService implements NodeWatchdogs {
     // An explicit request from an operator also arms HA if it was disarmed outside this program.
     const isDisarmed = buildClusterModel(found.watch.views(), now).ha?.value.armed === 'disarmed'
     const haAsked = rest.haAsked || isDisarmed
-    const row = { ...rest, haAsked, goal: 'armed' as const, by, since: now, note: 'It is being armed again.' }
+    const row = { ...rest, haAsked, goal: 'armed' as const, by, since: now, note: 'Arming has started.' }
     // Arming proceeds even if the write fails, because armed is the safe state.
     this.#store.put(row)
     this.#run(row)
@@ -212,7 +212,7 @@ export class DisarmService implements NodeWatchdogs {
       haAsked: known?.haAsked ?? false,
       muxTouched: known?.muxTouched ?? false,
       since: now,
-      note: 'It is being disarmed.',
+      note: 'Disarming has started.',
       reason,
       ...(forMs === undefined ? {} : { forMs, rearmAt: later(now, forMs) }),
     }
@@ -268,7 +268,8 @@ export class DisarmService implements NodeWatchdogs {
   #find({ cluster, node }: NodeName): ClusterLookup {
     const among = this.#parts.watches().filter((watch) => cluster === undefined || watch.cluster === cluster)
     if (among.length === 0) {
-      const sentence = cluster === undefined ? 'No Proxmox cluster is configured.' : `No cluster is called ${cluster}.`
+      const sentence =
+        cluster === undefined ? 'No Proxmox cluster is configured.' : `There is no cluster named ${cluster}.`
       return failure('no-such-node', sentence)
     }
     const has = among.filter((watch) => {
@@ -276,10 +277,10 @@ export class DisarmService implements NodeWatchdogs {
       return views.some((view) => view.node === node || view.status?.value.members.some(({ name }) => name === node))
     })
     const [watch, another] = has.length === 0 ? this.#clustersWithRecord(among, node) : has
-    if (watch === undefined) return failure('no-such-node', `No cluster has a node called ${node}.`)
+    if (watch === undefined) return failure('no-such-node', `No cluster has a node named ${node}.`)
     if (another === undefined) return { ok: true, watch }
     const names = has.map((each) => each.cluster).join(', ')
-    return failure('no-such-node', `Several clusters have a node called ${node}. Specify one of: ${names}.`)
+    return failure('no-such-node', `Several clusters have a node named ${node}. Specify one of: ${names}.`)
   }
 
   /**

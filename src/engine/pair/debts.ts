@@ -134,7 +134,7 @@ export class PendingPowerOns {
     const found = await this.#send(debt, 'identify')
     if (found.outcome !== 'ok') return this.#recordFailure(debt, found.sentence)
     if (deviceId !== undefined && found.identity?.deviceId !== deviceId) {
-      return this.#recordFailure(debt, `${device} is not the device that was pinned.`)
+      return this.#recordFailure(debt, `${device} does not match the device identity recorded on first use.`)
     }
     if (found.reading?.state === 'on') return this.#completeUnlessPowerOffInFlight(debt)
     // Read etcd again before switching the outlet on. If another leader is switching the outlet off, it has recorded
@@ -143,7 +143,7 @@ export class PendingPowerOns {
     if (this.#decideNextAction(debt) !== 'pay') return
     const turned = await this.#send(debt, 'on')
     if (turned.outcome !== 'ok') return this.#recordFailure(debt, turned.sentence)
-    if (turned.reading?.state !== 'on') return this.#recordFailure(debt, 'The device still reports it as off.')
+    if (turned.reading?.state !== 'on') return this.#recordFailure(debt, 'The device still reports the outlet as off.')
     this.#complete(debt)
     const sentence = `Outlet ${outletKey(breadcrumb)} of ${target} is on again. This instance had switched it off while it was the leader.`
     this.#parts.feed({ kind: 'noted', code: 'pair-debt-paid', host: target, sentence })
@@ -171,7 +171,7 @@ export class PendingPowerOns {
     debt.failures += 1
     debt.notBeforeMs = this.#parts.clock.now().monoMs + backoffMs(debt.failures, MAX_BACKOFF_MS)
     if (debt.failures !== REPORT_AFTER_FAILURES) return
-    const sentence = `Outlet ${outletKey(breadcrumb)} of ${breadcrumb.target} may still be off, and cannot be turned on: ${why} The watchdog keeps trying.`
+    const sentence = `Outlet ${outletKey(breadcrumb)} of ${breadcrumb.target} could not be turned on and may still be off: ${why} The watchdog will keep trying.`
     this.#parts.feed({ kind: 'noted', code: 'on-failed', host: breadcrumb.target, sentence })
   }
 
@@ -194,7 +194,7 @@ export class PendingPowerOns {
   #readBreadcrumbs(): FoundBreadcrumb[] {
     const { marks, unreadable } = this.#parts.breadcrumbs.list()
     if (unreadable.length > 0) {
-      const sentence = `The file ${unreadable[0]}, which records an outlet that was turned off, cannot be read (${count(unreadable.length, 'unreadable file')} in total). Check that no outlet was left off, then remove the file from breadcrumbs/ in the state directory.`
+      const sentence = `Cannot read ${unreadable[0]} (${count(unreadable.length, 'unreadable file')} in total). This file records that an outlet was turned off. Check that no outlet was left off, then remove the file from breadcrumbs/ in the state directory.`
       this.#parts.feed({ kind: 'noted', code: 'breadcrumb-orphaned', sentence })
     }
     return marks.map(({ offAtWallMs, bootId, offAtMonoMs, ...rest }) => ({

@@ -122,7 +122,7 @@ export class Election {
     this.leader = undefined
     this.replica.discard()
     this.#setRole('detached')
-    const sentence = `${name} has not seen a leader for ${durationText(leaseMs)}. It keeps monitoring and alerting on its own, but will not switch anything off.`
+    const sentence = `${name} has not seen a leader for ${durationText(leaseMs)}. It will keep monitoring and alerting on its own, but will not switch anything off.`
     this.#parts.feed({ kind: 'noted', code: 'pair-detached', sentence })
   }
 
@@ -157,7 +157,7 @@ export class Election {
       const renewed = await store.renew(lease)
       if (!renewed.ok) return renewed
       if (renewed.isAlive) return { ok: true, lease }
-      this.#handleLostLease('Its lease has expired.')
+      this.#handleLostLease('Its etcd lease has expired.')
       this.#lease = undefined
     }
     if (this.#leaseToRevoke !== undefined) {
@@ -296,7 +296,7 @@ export class Election {
     const patienceMs = 2 * Math.max(intervalMs, deviceCheckMs) + this.#parts.settings.leaseMs
     if (fitter === undefined || this.#nowMs() - this.#lastHealthiestMs < patienceMs) return
     const problem = own.problems.find((each) => !fitter.problems.includes(each))
-    if ((await term.permit()).ok) this.#stepDown(`It ${problem}, unlike ${fitter.name}.`)
+    if ((await term.permit()).ok) this.#stepDown(`It ${problem}, and ${fitter.name} does not have this problem.`)
   }
 
   /**

@@ -115,7 +115,7 @@ export class Replica {
     this.#timeAnchor = anchor
     if (adopted !== undefined) {
       const { changes, unreadable } = adopted
-      const doubt = `The row ${unreadable[0]} in etcd cannot be used (${count(unreadable.length, 'unreadable row')} in total).`
+      const doubt = `The etcd entry ${unreadable[0]} is unreadable (${count(unreadable.length, 'unreadable entry', 'unreadable entries')} in total).`
       return { anchor, count: foundCount, rows: changes, doubt: unreadable.length === 0 ? undefined : doubt }
     }
     if (this.#transactionCount === 0 && foundCount === 0) return { anchor, count: 0, doubt: storeLost }

@@ -58,7 +58,7 @@ test('a term ends once a successor has written, and sends no more requests to et
   const permit = term.permit()
   const head = new Map(writes[0]?.put).get(HEAD_KEY) ?? ''
   await answer(new Map(Object.entries({ [LEADER_KEY]: 'b', [HEAD_KEY]: head })))
-  expect(onLost).toHaveBeenCalledWith('Its lease has expired.')
+  expect(onLost).toHaveBeenCalledWith('Its etcd lease has expired.')
   const again = term.permit()
   expect(writes).toHaveLength(1)
   expect([(await permit).ok, (await again).ok]).toEqual([false, false])

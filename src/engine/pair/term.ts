@@ -181,7 +181,7 @@ export class LeadershipTerm {
 
   #handleConflict(found: EtcdEntries): void {
     const count = parseHead(found.get(HEAD_KEY))?.count ?? 0
-    if (found.get(LEADER_KEY) !== this.key) return this.#loseLeadership('Its lease has expired.')
+    if (found.get(LEADER_KEY) !== this.key) return this.#loseLeadership('Its etcd lease has expired.')
     if (count <= this.count) return this.#loseLeadership('etcd has lost changes that it had confirmed.')
     // An earlier transaction was applied although its response was lost. Its rows are still queued and will be written
     // again.

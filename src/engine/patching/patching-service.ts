@@ -75,7 +75,7 @@ export class PatchingService implements Patching {
     const { name, node, lock } = found.guest
     const [hold] = holdsOn(state(), 'patching', { node, host: hostOf(found.cluster, node) }, clock.now())
     if (hold !== undefined) return refuse(hold.sentence)
-    if (lock !== undefined) return refuse(`${name} is locked (${lock}): wait until that task has ended.`)
+    if (lock !== undefined) return refuse(`${name} is locked (${lock}): wait for the running task to finish.`)
     switch (request.action) {
       case 'protect':
         return this.#ensureRestorePoint(found, request.maxBackupAgeMs)
@@ -111,7 +111,7 @@ export class PatchingService implements Patching {
     if (match === undefined)
       return refuse(`There is no guest ${vmid}: check proxmox_vmid and proxmox_cluster in the inventory.`)
     if (matches.length > 1)
-      return refuse(`Several clusters have a guest ${vmid}: set proxmox_cluster in the inventory.`)
+      return refuse(`Several clusters have a guest with VMID ${vmid}: set proxmox_cluster in the inventory.`)
     const snapshots = await match.points.snapshots()
     return snapshots.ok
       ? { ok: true, ...match, own: patchingSnapshotNames(snapshots.value) }
@@ -150,7 +150,7 @@ export class PatchingService implements Patching {
       taken.code === 'task-failed'
         ? taken.sentence.includes('snapshot feature is not available')
         : taken.code === 'forbidden'
-    const noSnapshot = `No snapshot of ${guest.name} could be taken: ${taken.sentence}`
+    const noSnapshot = `Could not take a snapshot of ${guest.name}: ${taken.sentence}`
     if (!isImpossible) return refuse(noSnapshot)
     const backups = await points.backups()
     const backup = backups.ok ? usableBackup(backups.value, maxBackupAgeMs, clock.now()) : backups
@@ -167,7 +167,7 @@ export class PatchingService implements Patching {
   async #rollBack(found: FoundGuest, snapshot: string): Promise<PatchGuestResult> {
     const { guest, own } = found
     const { name } = guest
-    if (!hasTag(guest, 'auto-rollback')) return refuse(`${name} does not have the tag auto-rollback.`)
+    if (!hasTag(guest, 'auto-rollback')) return refuse(`${name} does not have the auto-rollback tag.`)
     if (runsWatchdog(guest, this.#parts.ownAddresses())) return refuse(`${name} runs the watchdog itself.`)
     if (own.at(-1) !== snapshot) return refuse(`${snapshot} is not the last snapshot taken before patching ${name}.`)
     const sentence = `${guestTitle(name, guest.id)} is being rolled back to snapshot ${snapshot}, because patching it failed.`
@@ -195,6 +195,6 @@ export class PatchingService implements Patching {
 
 function noClusterDataFailure(cluster: string): Failure {
   return refuse(
-    `The guests of cluster ${cluster} cannot be listed, because no node with quorum is responding. See \`proxmox-watchdog cluster\`.`,
+    `Cannot list the guests in cluster ${cluster} because no node with quorum is responding. See \`proxmox-watchdog cluster\`.`,
   )
 }

@@ -142,7 +142,7 @@ describe('a query', () => {
     expect(await watch.reboots('pve9')).toEqual({
       ok: false,
       code: 'no-such-node',
-      sentence: 'There is no Proxmox node called pve9. Known nodes: pve1, pve2.',
+      sentence: 'There is no Proxmox node named pve9. Known nodes: pve1, pve2.',
     })
     const other = new FakeWatch('away', [bench.pve1])
     other.poll()
@@ -150,7 +150,7 @@ describe('a query', () => {
       clusters: [bench.cluster, other].map((watch) => ({ watch, journals: true, hostOf: () => undefined })),
     })
     expect(await both.reboots('pve1')).toMatchObject({
-      sentence: 'There are several nodes called pve1: specify home/pve1 or away/pve1.',
+      sentence: 'There are several nodes named pve1: specify home/pve1 or away/pve1.',
     })
     expect(await both.reboots('away/pve1')).toMatchObject({ ok: true, cluster: 'away' })
   })

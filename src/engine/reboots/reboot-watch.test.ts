@@ -118,7 +118,7 @@ describe('a reboot', () => {
     expect(await watch.reboots('pve1', -3)).toEqual({
       ok: false,
       code: 'no-such-boot',
-      sentence: 'Only 2 reboots of pve1 are known.',
+      sentence: 'Only 2 reboots of pve1 have been recorded.',
     })
   })
 

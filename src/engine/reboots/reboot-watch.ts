@@ -79,10 +79,10 @@ export class RebootWatch {
     if (only !== undefined && found.length === 1) return only
     if (found.length > 1) {
       const paths = found.map(({ key }) => `${key.cluster}/${key.node}`).join(' or ')
-      return `There are several nodes called ${name}: specify ${paths}.`
+      return `There are several nodes named ${name}: specify ${paths}.`
     }
     if (fates.length === 0) return 'No Proxmox node has responded yet.'
-    return `There is no Proxmox node called ${name}. Known nodes: ${fates.map(({ key }) => key.node).join(', ')}.`
+    return `There is no Proxmox node named ${name}. Known nodes: ${fates.map(({ key }) => key.node).join(', ')}.`
   }
 
   #checkCluster(cluster: RebootWatchCluster): void {
@@ -136,9 +136,9 @@ export class RebootWatch {
 function noSuchBoot(node: string, known: number, answers: boolean): RebootsAnswer {
   const sentence =
     known > 0
-      ? `Only ${known} reboot${known === 1 ? '' : 's'} of ${node} ${known === 1 ? 'is' : 'are'} known.`
+      ? `Only ${known} reboot${known === 1 ? '' : 's'} of ${node} ${known === 1 ? 'has' : 'have'} been recorded.`
       : answers
-        ? `No reboot of ${node} is known yet.`
-        : `No reboot of ${node} is known. It is not responding, so its journal cannot be read.`
+        ? `No reboots of ${node} have been recorded yet.`
+        : `No reboots of ${node} have been recorded. The node is not responding, so its journal cannot be read.`
   return { ok: false, code: 'no-such-boot', sentence }
 }

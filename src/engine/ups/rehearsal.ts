@@ -51,7 +51,12 @@ function checkUps({ state, clock, ups }: RehearsalParts, policy: UpsPolicy, name
     ]
     parts.push(ok(name, `It is responding: ${[status.join(' '), ...left].join(', ')}.`))
     if (runtimeMs === undefined) {
-      parts.push(hint(name, 'The UPS reports no runtime, so stages are triggered only by time and charge.'))
+      parts.push(
+        hint(
+          name,
+          'The UPS does not report its remaining runtime, so shutdown stages will be triggered only by time and charge.',
+        ),
+      )
     }
   }
   const words = statusReadingOf(known)
@@ -64,11 +69,11 @@ function checkUps({ state, clock, ups }: RehearsalParts, policy: UpsPolicy, name
   if (refused !== undefined) parts.push(failed(name, refused))
   else if (logins.length === 0) {
     parts.push(
-      hint(name, 'No login is configured, so its NUT primary will not wait for any host before it cuts the power.'),
+      hint(name, 'No login is configured, so the NUT primary will not wait for any host before it cuts the power.'),
     )
   } else if (held.length < logins.length)
-    parts.push(failed(name, 'The watchdog is not logged in to its upsd for every host.'))
-  else parts.push(ok(name, `Its NUT primary waits for ${list(held)} before it cuts the power.`))
+    parts.push(failed(name, 'The watchdog’s upsd login is missing for at least one host.'))
+  else parts.push(ok(name, `The NUT primary will wait for ${list(held)} before it cuts the power.`))
   return parts
 }
 
@@ -84,7 +89,7 @@ function checkCluster(state: State, policy: UpsPolicy, watch: ClusterWatch): Reh
   return [
     ok(
       cluster,
-      `It has quorum; ${guests.length} ${guests.length === 1 ? 'guest runs' : 'guests run'} on hosts with a UPS.`,
+      `The cluster has quorum; ${guests.length} ${guests.length === 1 ? 'guest is' : 'guests are'} running on hosts with a UPS.`,
     ),
     ...(locked.length === 0 ? [] : [hint(cluster, `${list(locked)} cannot be shut down while locked.`)]),
     ...checkPrivileges(site),
@@ -93,7 +98,7 @@ function checkCluster(state: State, policy: UpsPolicy, watch: ClusterWatch): Reh
 }
 
 function checkPrivileges({ cluster, lacks }: PowerPlanCluster): RehearsalResult[] {
-  if (lacks === undefined) return [failed(cluster, 'The privileges of the API token could not be read.')]
+  if (lacks === undefined) return [failed(cluster, 'Could not query the API token’s privileges.')]
   if (lacks.length === 0) return [ok(cluster, 'The API token is allowed to shut down guests and nodes.')]
   return lacks.map(({ for: what, sentence }) => (what === 'ceph' ? hint : failed)(cluster, `For ${what}: ${sentence}.`))
 }
@@ -104,8 +109,8 @@ function checkHa({ cluster, ha }: PowerPlanCluster): RehearsalResult[] {
   if (ha.way === 'none') return [hint(cluster, `HA (${managed}) stays armed: ${ha.why ?? 'it cannot be disarmed'}.`)]
   const how =
     ha.way === 'disarm'
-      ? 'is disarmed'
-      : 'is set to ignored, which leaves the watchdogs active for another ten minutes,'
+      ? 'will be disarmed'
+      : 'will be set to ignored, which leaves the watchdogs active for another ten minutes,'
   return [ok(cluster, `HA (${managed}) ${how} before the first node shuts down, and armed again afterwards.`)]
 }
 

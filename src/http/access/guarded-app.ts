@@ -65,7 +65,7 @@ export async function createAuthenticatedApp(parts: AuthenticatedAppOptions, rea
   app.get('*', (context) => assets(context.req.raw, context.env))
   app.all('*', (context) => {
     context.header('allow', 'GET, HEAD')
-    const sentence = `${context.req.method} is not accepted here; see /api/v1/openapi.json for the routes of the HTTP port and the Unix socket.`
+    const sentence = `${context.req.method} is not allowed here; see /api/v1/openapi.json for the routes available on the HTTP port and the Unix socket.`
     return errorResponse(context, 'method-not-allowed', sentence)
   })
   return app

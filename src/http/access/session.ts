@@ -19,9 +19,9 @@ type LoginProblem = OpenIdFailure['code'] | 'expired'
  */
 const LOGIN_PROBLEM_MESSAGES: Readonly<Record<LoginProblem, string>> = {
   'not-configured': 'No identity provider is configured. Log in with a password.',
-  unreachable: 'The identity provider is not available. Log in with a password; that works without it.',
+  unreachable: 'The identity provider is not available. Log in with a password instead.',
   refused: 'The identity provider did not confirm the login. Try again; the watchdog’s log has the details.',
-  'no-role': 'You are not in any group that may use this watchdog (http.openId.operators, http.openId.viewers).',
+  'no-role': 'You are not in any group that has access to this watchdog (http.openId.operators, http.openId.viewers).',
   expired: 'The login took too long, or was started in another browser. Try again.',
 }
 const LOGIN_ATTEMPT_TIMEOUT_MS = 10 * 60_000
@@ -65,7 +65,7 @@ export function addSessionRoutes(app: Hono, gate: AuthContext): void {
     return errorResponse(
       context,
       'unavailable',
-      `This browser is logged out, but its session remains. ${ended.sentence}`,
+      `This browser is logged out, but the session could not be ended on the server. ${ended.sentence}`,
     )
   })
   addOpenIdRoutes(app, gate)

@@ -31,7 +31,7 @@ export function addSocketRoutes(app: Hono, control: Hono, gate: AuthContext): vo
     if (asks !== undefined) {
       const checked = route.body && parse(route.body, given)
       if (checked?.ok === false) return errorResponse(context, 'bad-request', checked.sentence)
-      gate.access.record(`${by} asked for ${asks}${formatAuditDetails(checked?.value)}.`)
+      gate.access.record(`${by} requested ${asks}${formatAuditDetails(checked?.value)}.`)
     }
     const body = JSON.stringify(asks === undefined ? { ...given, by } : given)
     return control.fetch(new Request(context.req.url, { method: 'POST', body }), context.env)

@@ -107,7 +107,7 @@ export function clientAddressOf({ socket, headers }: IncomingMessage, isOurProxy
 }
 
 const LOGIN_NEEDED =
-  'This needs a login, or an API token for scripts. Add one on the watchdog’s machine: `proxmox-watchdog users add NAME` or `proxmox-watchdog tokens add NAME`.'
+  'A login (or an API token for scripts) is required. Create one on the watchdog’s machine: `proxmox-watchdog users add NAME` or `proxmox-watchdog tokens add NAME`.'
 
 export function loginRequiredResponse(context: Context, { problem }: Visitor): Response {
   context.header('www-authenticate', 'Bearer realm="proxmox-watchdog"')

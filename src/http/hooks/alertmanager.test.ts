@@ -118,7 +118,7 @@ describe('a payload of Alertmanager', () => {
     const huge = one({ further: 'x'.repeat(100_000) })
     expect(JSON.stringify(huge).length).toBeLessThan(2000)
     expect(huge.extra).toMatchObject({
-      [TRUNCATION_ANNOTATION]: expect.stringMatching(/^1 fields of 100,014 .* 16,384$/),
+      [TRUNCATION_ANNOTATION]: expect.stringMatching(/^1 fields \(100,014 .* 16,384 characters$/),
     })
   })
 
@@ -129,11 +129,11 @@ describe('a payload of Alertmanager', () => {
     expect(rejected).toBe(bad.length)
     expect(unread).toEqual(bad)
     expect(reasons).toEqual([
-      'alerts.0: an object is expected',
-      'alerts.1: an object is expected',
-      'alerts.2: an object is expected',
-      'alerts.3.labels: at least one is expected',
-      'alerts.4.labels: at least one is expected',
+      'alerts.0: expected an object',
+      'alerts.1: expected an object',
+      'alerts.2: expected an object',
+      'alerts.3.labels: expected at least one label',
+      'alerts.4.labels: expected at least one label',
     ])
     for (const [index, alone] of bad.entries()) {
       expect(fromAlertmanager(payload(alone), NOW), String(index)).toMatchObject({ incoming: [], rejected: 1 })
@@ -146,10 +146,10 @@ describe('a payload of Alertmanager', () => {
       expect([incoming.length, rejected]).toEqual([1, 0])
       return reasons[0]
     }
-    expect(reason({ startsAt: 'yesterday' })).toMatch(/^alerts\.0\.startsAt: a time such as/)
-    expect(reason({ endsAt: [] })).toMatch(/^alerts\.0\.endsAt: a time such as/)
-    expect(reason({ status: 'maybe' })).toBe('alerts.0.status: firing or resolved is expected')
-    expect(reason({ annotations: 'x' })).toBe('alerts.0.annotations: an object of strings is expected')
+    expect(reason({ startsAt: 'yesterday' })).toMatch(/^alerts\.0\.startsAt: expected a time such as/)
+    expect(reason({ endsAt: [] })).toMatch(/^alerts\.0\.endsAt: expected a time such as/)
+    expect(reason({ status: 'maybe' })).toBe('alerts.0.status: expected firing or resolved')
+    expect(reason({ annotations: 'x' })).toBe('alerts.0.annotations: expected an object with string values')
     expect(reason({ status: 'Resolved', startsAt: 1_740_830_400, labels: { a: 1 } })).toBeUndefined()
     expect(one({ status: 'RESOLVED', labels: { alertname: 'X', percent: 98 } })).toMatchObject({
       status: 'resolved',
@@ -158,11 +158,11 @@ describe('a payload of Alertmanager', () => {
   })
 
   it.each([
-    ['a text', 'x', 'an object is expected'],
-    ['null', null, 'an object is expected'],
-    ['a list', [], 'an object is expected'],
-    ['no alerts', {}, 'alerts: a list is expected'],
-    ['alerts that are none', { alerts: {} }, 'alerts: a list is expected'],
+    ['a text', 'x', 'expected an object'],
+    ['null', null, 'expected an object'],
+    ['a list', [], 'expected an object'],
+    ['no alerts', {}, 'alerts: expected a list'],
+    ['alerts that are none', { alerts: {} }, 'alerts: expected a list'],
     ['an empty list', { alerts: [] }, 'alerts: the list is empty'],
   ])('an Alertmanager payload is rejected if it is %s', (_, value, reason) => {
     expect(fromAlertmanager(value, NOW)).toEqual({ incoming: [], rejected: 1, reasons: [reason] })
@@ -188,14 +188,14 @@ describe('a payload of Alertmanager', () => {
     expect(update.annotations).toMatchObject({
       description: expect.stringMatching(/^y+…$/),
       [TRUNCATION_ANNOTATION]:
-        'labels shortened: 1 (to 1,024 characters); annotations shortened: 1 (to 8,192 characters)',
+        'labels truncated: 1 (the limit is 1,024 characters); annotations truncated: 1 (the limit is 8,192 characters)',
     })
     expect(update.fingerprint).not.toBe(one({ labels: long('b'), fingerprint: undefined }).fingerprint)
     const many = Object.fromEntries(Array.from({ length: 100 }, (_, index) => [`l${index}`, 'x']))
     const cut = one({ labels: { ...many, alertname: 'X', host: 'pve1' } })
     expect(Object.keys(cut.labels)).toHaveLength(64)
     expect(cut.labels).toMatchObject({ alertname: 'X', host: 'pve1' })
-    expect(cut.annotations[TRUNCATION_ANNOTATION]).toBe('labels left out: 38 (64 are kept)')
+    expect(cut.annotations[TRUNCATION_ANNOTATION]).toBe('labels dropped: 38 (the limit is 64)')
   })
 
   it('truncating a label never splits a character', () => {

@@ -47,9 +47,9 @@ type AlertConversion = Result<{ update: AlertUpdate; notes: readonly string[] }>
  * others.
  */
 export function fromAlertmanager(payload: unknown, nowMs: number, part?: BatchPosition): ConvertedPayload {
-  if (!isRecord(payload)) return rejectPayload('an object is expected')
+  if (!isRecord(payload)) return rejectPayload('expected an object')
   const { alerts, truncatedAlerts } = payload
-  if (!Array.isArray(alerts)) return rejectPayload('alerts: a list is expected')
+  if (!Array.isArray(alerts)) return rejectPayload('alerts: expected a list')
   const { first, of } = part ?? { first: 0, of: alerts.length }
   const unknown = unknownFields(payload, PAYLOAD_FIELDS)
   const shared = unknown && limitExtraFields(unknown, MAX_SHARED_FIELDS_LENGTH / of)
@@ -60,9 +60,7 @@ export function fromAlertmanager(payload: unknown, nowMs: number, part?: BatchPo
     if (reasons.length < MAX_REASONS) reasons.push(`alerts.${first + index}${why}`)
   }
   for (const [index, alert] of alerts.entries()) {
-    const one = isRecord(alert)
-      ? alertOf(alert, payload.status, shared, nowMs)
-      : invalidAlert(': an object is expected')
+    const one = isRecord(alert) ? alertOf(alert, payload.status, shared, nowMs) : invalidAlert(': expected an object')
     if (one.ok) {
       incoming.push(one.update)
       for (const note of one.notes) reason(index, note)
@@ -80,8 +78,8 @@ export function fromAlertmanager(payload: unknown, nowMs: number, part?: BatchPo
 
 function alertOf(alert: Fields, groupStatus: unknown, shared: Fields | undefined, nowMs: number): AlertConversion {
   const labels = toStringMap(alert.labels)
-  if (labels === undefined) return invalidAlert('.labels: an object of strings is expected')
-  if (Object.keys(labels).length === 0) return invalidAlert('.labels: at least one is expected')
+  if (labels === undefined) return invalidAlert('.labels: expected an object with string values')
+  if (Object.keys(labels).length === 0) return invalidAlert('.labels: expected at least one label')
   const annotations = toStringMap(alert.annotations)
   const status = statusOf(alert.status ?? groupStatus)
   const [starts, ends] = [parsePayloadTime(alert.startsAt), parsePayloadTime(alert.endsAt)]
@@ -92,8 +90,8 @@ function alertOf(alert: Fields, groupStatus: unknown, shared: Fields | undefined
   return {
     ok: true,
     notes: [
-      ...(annotations === undefined ? ['.annotations: an object of strings is expected'] : []),
-      ...(status === undefined ? ['.status: firing or resolved is expected'] : []),
+      ...(annotations === undefined ? ['.annotations: expected an object with string values'] : []),
+      ...(status === undefined ? ['.status: expected firing or resolved'] : []),
       ...(starts === 'wrong' ? [`.startsAt: ${TIME_EXPECTED}`] : []),
       ...(ends === 'wrong' ? [`.endsAt: ${TIME_EXPECTED}`] : []),
     ],
@@ -156,7 +154,7 @@ function truncationNotice(payload: Fields, count: number, taken: readonly AlertU
     ...(typeof payload.receiver === 'string' ? { receiver: payload.receiver } : {}),
   }
   const newestMs = taken.reduce((newest, { startsMs }) => Math.max(newest, startsMs), 0)
-  const summary = `Alertmanager left out ${count} ${count === 1 ? 'alert' : 'alerts'} of a group: raise max_alerts of its webhook, or set it to 0`
+  const summary = `Alertmanager dropped ${count} ${count === 1 ? 'alert' : 'alerts'} from a group: raise max_alerts in its webhook_configs, or set it to 0`
   return {
     kind: 'alert',
     source: 'alertmanager',

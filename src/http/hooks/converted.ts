@@ -94,7 +94,7 @@ export function severityOf(word: unknown): AlertSeverity {
 /** Matches RFC 3339 times as Go writes them. A time without a zone is ambiguous, so it does not match. */
 const RFC3339_PATTERN = /^\d{4}-\d\d-\d\d[Tt ]\d\d:\d\d(?::\d\d(?:\.\d+)?)?(?:[Zz]|[+-]\d\d:?\d\d)$/
 
-export const TIME_EXPECTED = 'a time such as 2025-03-01T12:00:00Z is expected'
+export const TIME_EXPECTED = 'expected a time such as 2025-03-01T12:00:00Z'
 
 /** Numeric timestamps above this value are milliseconds, and smaller ones are seconds. */
 const MAX_UNIX_SECONDS = 1e11
@@ -166,8 +166,8 @@ export function limitExtraFields(
   const { length } = JSON.stringify(extra)
   const max = Math.floor(Math.min(room, MAX_EXTRA_LENGTH))
   if (length <= max) return extra
-  const fields = `${Object.keys(extra).length} fields of ${formatThousands(length)} characters`
-  return { [TRUNCATION_ANNOTATION]: `${fields} were left out: the limit is ${formatThousands(max)}` }
+  const fields = `${Object.keys(extra).length} fields (${formatThousands(length)} characters)`
+  return { [TRUNCATION_ANNOTATION]: `${fields} were dropped: the limit is ${formatThousands(max)} characters` }
 }
 
 /** Truncates text to at most `max` characters, ending in an ellipsis. It never splits a surrogate pair. */
@@ -200,7 +200,7 @@ function truncateMap(map: Labels, { max, nameLength, valueLength }: MapSizeLimit
 
 function truncationNotes({ left, cut }: TruncatedMap, what: string, { max, valueLength }: MapSizeLimits): string[] {
   return [
-    ...(left === 0 ? [] : [`${what} left out: ${left} (${max} are kept)`]),
-    ...(cut === 0 ? [] : [`${what} shortened: ${cut} (to ${formatThousands(valueLength)} characters)`]),
+    ...(left === 0 ? [] : [`${what} dropped: ${left} (the limit is ${max})`]),
+    ...(cut === 0 ? [] : [`${what} truncated: ${cut} (the limit is ${formatThousands(valueLength)} characters)`]),
   ]
 }

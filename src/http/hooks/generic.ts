@@ -74,7 +74,7 @@ function convertAlert(payload: unknown, nowMs: number): ConvertedPayload {
     ...(status === 'resolved' ? { endsMs: typeof ends === 'number' ? ends : Math.max(nowMs, startsMs) } : {}),
     link,
   }
-  const unknown = severity === undefined ? ['severity: info, warning, critical or emergency is expected'] : []
+  const unknown = severity === undefined ? ['severity: expected info, warning, critical or emergency'] : []
   return { incoming: [update], rejected: 0, reasons: [...reasons, ...unknown] }
 }
 

@@ -52,7 +52,7 @@ function parseHeartbeat(
     const { status, reasons, sender } = strict.value
     return { beat: { well: status !== 'ill', reasons, sender } }
   }
-  const wrong = `The request body was not understood: ${said.ok ? strict.sentence : said.sentence}`
+  const wrong = `Could not parse the request body: ${said.ok ? strict.sentence : said.sentence}`
   const fields = said.ok && isRecord(said.value) ? said.value : {}
   // A truncated body may still contain the status.
   const status = coerceToString(fields.status) || (/status["']?\s*[:=]\s*["']?([\w ]+)/i.exec(said.text)?.[1] ?? '')

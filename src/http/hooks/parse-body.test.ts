@@ -25,7 +25,10 @@ describe('the body of a hook', () => {
     expect(parse(nested(MAX_NESTING)).ok).toBe(true)
     expect(parse(nested(MAX_NESTING + 1)).ok).toBe(false)
     expect(parse('{"a":'.repeat(MAX_NESTING + 1)).ok).toBe(false)
-    expect(parse('['.repeat(1_000_000))).toMatchObject({ ok: false, sentence: 'The body nests deeper than 32 levels.' })
+    expect(parse('['.repeat(1_000_000))).toMatchObject({
+      ok: false,
+      sentence: 'The body is nested more than 32 levels deep.',
+    })
   })
 
   it('brackets inside strings do not count as nesting', () => {
@@ -39,7 +42,11 @@ describe('the body of a hook', () => {
     ['a path of Windows', '{"a":"D:\\backup\\x"}', 'D:\backup\\x'],
     ['both, and escapes that are in order', '{"a":"\\"\\\\\\u00e9\n\\q"}', '"\\é\n\\q'],
   ])('a body with %s inside a string is repaired, and the repair is reported', (_, text, value) => {
-    expect(parse(text)).toMatchObject({ ok: true, value: { a: value }, notes: [expect.stringContaining('not JSON')] })
+    expect(parse(text)).toMatchObject({
+      ok: true,
+      value: { a: value },
+      notes: [expect.stringContaining('not valid JSON')],
+    })
   })
 
   it.each([
@@ -57,7 +64,7 @@ describe('the body of a hook', () => {
     ['a number that is none', '{"title":"x","load":NaN}', { title: 'x', load: 'NaN' }],
     ['quotes of a word processor', '{“title”: “x”}', { title: 'x' }],
   ])('a body with %s is repaired, and the repair is reported', (_, text, value) => {
-    expect(parse(text)).toMatchObject({ ok: true, value, notes: [expect.stringContaining('not JSON')] })
+    expect(parse(text)).toMatchObject({ ok: true, value, notes: [expect.stringContaining('not valid JSON')] })
   })
 
   it('a body may consist of form fields', () => {

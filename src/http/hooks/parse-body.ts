@@ -13,10 +13,10 @@ export const MAX_NESTING = 32
 export type ParsedBody = Result<{ value: unknown; notes: readonly string[]; text: string }, Failure<{ text: string }>>
 
 const ESCAPES_REPAIRED_NOTE =
-  'the body is not JSON: its strings contain raw line breaks or lone backslashes, which were repaired'
+  'the body was not valid JSON and was repaired: its strings contained raw line breaks or unescaped backslashes'
 
 const SYNTAX_REPAIRED_NOTE =
-  'the body is not JSON: it contains non-standard quotes, a trailing comma or unquoted words, which were repaired'
+  'the body was not valid JSON and was repaired: it contained non-standard quotes, a trailing comma or unquoted words'
 
 /**
  * Parses a body as JSON, regardless of its content type, or as form fields. It repairs JSON into which a template
@@ -29,7 +29,7 @@ export function parseBody(bytes: Buffer, form: BodyEncoding = {}): ParsedBody {
   if (text.trim() === '') {
     return parseFailure('The body is empty. A redirect can drop the body of a POST, so send it to the final URL.')
   }
-  if (nestsTooDeep(text)) return parseFailure(`The body nests deeper than ${MAX_NESTING} levels.`)
+  if (nestsTooDeep(text)) return parseFailure(`The body is nested more than ${MAX_NESTING} levels deep.`)
   try {
     return { ok: true, value: JSON.parse(text), notes: [], text }
   } catch (error) {

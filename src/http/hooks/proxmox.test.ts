@@ -106,11 +106,11 @@ describe('a notification of Proxmox', () => {
   it('a long log in a Proxmox notification is truncated', () => {
     const { annotations } = converted({ message: 'line\n'.repeat(100_000) })
     expect(annotations.description?.length).toBe(8192)
-    expect(annotations.watchdog_cut).toBe('annotations shortened: 1 (to 8,192 characters)')
+    expect(annotations.watchdog_cut).toBe('annotations truncated: 1 (the limit is 8,192 characters)')
   })
 
   it.each([
-    [null, 'an object is expected'],
+    [null, 'expected an object'],
     [{}, 'title and message are both missing'],
   ])('the Proxmox payload %j is rejected', (payload, reason) => {
     const { incoming, reasons } = fromProxmox(payload, NOW)
@@ -122,11 +122,11 @@ describe('a notification of Proxmox', () => {
     [{ title: 5 }, { labels: { title: '5' } }, ''],
     [{ title: 'x', severity: 'ERROR', fields: { type: 'vzdump' } }, { severity: 'critical' }, ''],
     [{ title: 'x', severity: 5 }, { severity: 'warning', labels: { severity: '5' } }, ''],
-    [{ title: 'x', fields: 'type=vzdump' }, { extra: { fields: 'type=vzdump' } }, 'fields: an object is expected'],
-    [{ title: 'x', timestamp: 'now' }, { startsMs: NOW }, 'timestamp: seconds'],
-    [{ title: 'x', timestamp: -1 }, { startsMs: NOW }, 'timestamp: seconds'],
-    [{ title: 'x', timestamp: 5e-324 }, { startsMs: NOW }, 'timestamp: seconds'],
-    [{ title: 'x', timestamp: 1e300 }, { startsMs: NOW }, 'timestamp: seconds'],
+    [{ title: 'x', fields: 'type=vzdump' }, { extra: { fields: 'type=vzdump' } }, 'fields: expected an object'],
+    [{ title: 'x', timestamp: 'now' }, { startsMs: NOW }, 'timestamp: expected Unix time'],
+    [{ title: 'x', timestamp: -1 }, { startsMs: NOW }, 'timestamp: expected Unix time'],
+    [{ title: 'x', timestamp: 5e-324 }, { startsMs: NOW }, 'timestamp: expected Unix time'],
+    [{ title: 'x', timestamp: 1e300 }, { startsMs: NOW }, 'timestamp: expected Unix time'],
   ])('the Proxmox payload %j is accepted, and its invalid fields are reported', (payload, expected, reason) => {
     const { incoming, reasons } = fromProxmox(payload, NOW)
     expect(incoming).toMatchObject([expected])

@@ -32,15 +32,15 @@ const ALERT_NAMES = new Map<string, readonly [string, string]>([
  */
 export function fromProxmox(payload: unknown, nowMs: number): ConvertedPayload {
   if (!isRecord(payload))
-    return rejectPayload('an object is expected: paste the template of docs/hooks.md into the target')
+    return rejectPayload('expected an object: paste the template from docs/hooks.md into the Proxmox webhook target')
   const text = coerceToString(payload.message).trim()
   const title = titleOf(payload.title, text)
   if (title === '') return rejectPayload('title and message are both missing: use the template in docs/hooks.md')
   const fields = fieldLabels(payload.fields)
   const startsMs = parseTimestampMs(payload.timestamp, nowMs)
   const reasons = [
-    ...(fields === undefined ? ['fields: an object is expected; use {{ json fields }}'] : []),
-    ...(startsMs === undefined ? ['timestamp: seconds since 1970 are expected'] : []),
+    ...(fields === undefined ? ['fields: expected an object; use {{ json fields }}'] : []),
+    ...(startsMs === undefined ? ['timestamp: expected Unix time in seconds'] : []),
   ]
   return { incoming: [noticeOf(payload, title, text, fields ?? {}, startsMs ?? nowMs)], rejected: 0, reasons }
 }

@@ -79,7 +79,7 @@ describe('a hook for alerts', () => {
     expect(alerting.counted).toEqual({ alertmanager: { unauthorized: 1 } })
     await post(`/hooks/alertmanager${query}`, payload(alert), headers as Record<string, string>)
     const sentence =
-      'Rejected a request from 127.0.0.1 to the alertmanager hook: The token or the password is missing or wrong.'
+      'Rejected a request from 127.0.0.1 to the alertmanager hook: The token or password is missing or wrong.'
     expect(served.notices).toEqual([sentence])
   })
 
@@ -106,8 +106,8 @@ describe('a hook for alerts', () => {
     ['nothing', '', 'empty'],
     ['blanks', '  \n', 'empty'],
     ['no JSON', '{"alerts":[', 'not JSON'],
-    ['a bomb of brackets', '['.repeat(60_000), 'nests deeper'],
-    ['a bomb of objects', '{"a":'.repeat(10_000), 'nests deeper'],
+    ['a bomb of brackets', '['.repeat(60_000), 'is nested more than'],
+    ['a bomb of objects', '{"a":'.repeat(10_000), 'is nested more than'],
     ['a number', '5', 'object'],
     ['no alerts', '{}', 'alerts'],
     ['only wrong alerts', payload({ labels: {} }), 'alerts.0.labels'],
@@ -295,7 +295,7 @@ describe('a heartbeat', () => {
     'a heartbeat with %s still counts as a sign of life',
     async (body) => {
       const answer = await post('/heartbeats/home', body)
-      expect([answer.status, await answer.text()]).toEqual([200, expect.stringContaining('not understood')])
+      expect([answer.status, await answer.text()]).toEqual([200, expect.stringContaining('Could not parse')])
       expect(alerting.beats).toMatchObject([['home', { well: true }]])
     },
   )

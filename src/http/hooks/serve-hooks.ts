@@ -108,7 +108,7 @@ async function handleHookRequest(
     return errorReply('method-not-allowed', `Only ${allow} is allowed here.`, 'invalid', { allow })
   }
   if (!admitted) {
-    const sentence = 'The token or the password is missing or wrong.'
+    const sentence = 'The token or password is missing or wrong.'
     const reply = errorReply('unauthorized', sentence, 'unauthorized', { 'www-authenticate': AUTH_CHALLENGE })
     return { ...reply, refusesCaller: sentence }
   }

@@ -119,7 +119,7 @@ export function describeOversizedBody(excess: OversizedBody, accepted: number): 
   const size = bodyTooLarge(excess.size, excess.maxBytes)
   if (accepted === 0) return `${size}: no alert could be read from the truncated body.`
   const left = wereAlertsDropped(excess, accepted)
-    ? `${excess.skipped ?? 'others'} ${excess.skipped === 1 ? 'was' : 'were'} left out`
+    ? `${excess.skipped ?? 'others'} ${excess.skipped === 1 ? 'was' : 'were'} dropped`
     : 'long values were truncated'
   return `${size}: ${accepted} of its alerts ${accepted === 1 ? 'was' : 'were'} accepted, and ${left}.`
 }
@@ -139,7 +139,7 @@ export function oversizedBodyAlert(
   const sender = agent === undefined ? from : `${from} (${agent})`
   const isLost = wereAlertsDropped(excess, accepted)
   const later = comesAgain
-    ? 'The group will be sent again, and will stay too large until this is changed.'
+    ? 'The group will be sent again, but will still be too large unless you change the configuration.'
     : 'The missing alerts will not be sent again.'
   return {
     kind: 'alert',
@@ -148,7 +148,7 @@ export function oversizedBodyAlert(
     fingerprint: fingerprintOf(labels),
     labels,
     annotations: {
-      summary: `${isLost ? 'Alerts were left out' : 'Alert text was truncated'}: ${from} sent an oversized request to the ${hook} hook`,
+      summary: `${isLost ? 'Alerts were dropped' : 'Alert text was truncated'}: ${from} sent an oversized request to the ${hook} hook`,
       description: [
         `Sent by ${sender}.`,
         describeOversizedBody(excess, accepted),

@@ -12,7 +12,7 @@ type Gauge = { readonly type: 'gauge'; readonly help: string; readonly labels: r
 export const CHECK_METRICS: Readonly<Record<string, Gauge>> = {
   [CHECK_FAILING_METRIC]: {
     type: 'gauge',
-    help: 'Always 1, for as long as the condition of the alert is true, even if the alert is disabled; it also has the other labels of that alert.',
+    help: 'Set to 1 while the alert’s condition is true, even if the alert is disabled. The series also carries the alert’s other labels.',
     labels: ['alert', 'cluster'],
   },
   ...Object.fromEntries(

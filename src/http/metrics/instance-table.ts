@@ -24,7 +24,7 @@ export const INSTANCE_METRICS = {
   },
   proxmox_watchdog_pair_uncopied_rows: {
     type: 'gauge',
-    help: 'Number of state rows that the leader has not replicated to etcd yet.',
+    help: 'Number of state records that the leader has not replicated to etcd yet.',
     labels: [],
   },
   proxmox_watchdog_pair_transaction_seconds: {
@@ -39,12 +39,12 @@ export const INSTANCE_METRICS = {
   },
   proxmox_watchdog_vantage_latency_seconds: {
     type: 'gauge',
-    help: 'Response time of the host’s fastest reply in the last probe round of the given watchdog instance.',
+    help: 'Fastest response time from the host when the given watchdog instance last checked it.',
     labels: instanceHostLabels,
   },
   proxmox_watchdog_vantage_loss_ratio: {
     type: 'gauge',
-    help: 'Fraction of the last 20 probe rounds in which the given watchdog instance received no reply from the host.',
+    help: 'Fraction of the last 20 checks in which the given watchdog instance received no reply from the host.',
     labels: instanceHostLabels,
   },
 } as const

@@ -11,9 +11,10 @@ export function renderMetricsReference(): string {
 
 Generated from \`src/http/metrics/table.ts\` and \`src/core/checks/\` by \`npm run generate\`; do not edit.
 
-\`GET /metrics\` on \`METRICS_PORT\` (8000), in Prometheus' text format. Counters begin at 0 when the process starts;
-everything else is read from the state at each scrape. [prometheus-setup.md](prometheus-setup.md) says how to scrape,
-record and keep them, and what \`GET /pve\` serves. Alert rules for them are in
+\`GET /metrics\` on \`METRICS_PORT\` (8000) serves these metrics in the Prometheus text format.
+Counters start at 0 when the process starts;
+everything else is read from the state at each scrape. [prometheus-setup.md](prometheus-setup.md) explains how to scrape,
+record and retain them, and what \`GET /pve\` serves. Alert rules for them are in
 [deploy/prometheus/rules.yml](../deploy/prometheus/rules.yml); [codes.md](codes.md) lists the values of \`guard\` and
 \`code\`.
 
@@ -28,12 +29,12 @@ scrape_configs:
 |---|---|---|---|
 ${rows.join('\n')}
 
-On \`proxmox_watchdog_probe_*\` the label \`channel\` is the name of the probe, such as \`https:8006\`. Everywhere else it
+On \`proxmox_watchdog_probe_*\` the \`channel\` label is the probe name, such as \`https:8006\`. Everywhere else it
 is a notification channel.
 
-UPS readings are also served under the names and labels of nut_exporter, so that its dashboards and rules work:
-\`network_ups_tools_<variable>\` with the label \`ups\` for each variable of NUT that is a number (such as
+UPS readings are also served under nut_exporter’s names and labels, so that its dashboards and rules work:
+\`network_ups_tools_<variable>\` with the \`ups\` label for each numeric NUT variable (such as
 \`network_ups_tools_battery_charge\`), \`network_ups_tools_ups_status\` with \`ups\` and \`flag\`, and
-\`network_ups_tools_device_info\`, without serial number and hardware address. A UPS that is not responding is left out.
+\`network_ups_tools_device_info\`, without the serial number or MAC address. A UPS that is not responding is omitted.
 `
 }

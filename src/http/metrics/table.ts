@@ -23,12 +23,12 @@ const API_CALL_LABELS = ['cluster', 'endpoint', 'section'] as const
 const CLUSTER_METRICS = {
   proxmox_watchdog_guest_resets_total: {
     type: 'counter',
-    help: 'Number of resets of the VM by its own watchdog (cause="watchdog" or "probable") or by the guests.recover feature (cause="recovery").',
+    help: 'Number of times the VM was reset by its own watchdog (cause="watchdog" or "probable") or by the guests.recover feature (cause="recovery").',
     labels: ['cluster', 'guest', 'cause'],
   },
   proxmox_watchdog_cluster_backup_age_seconds: {
     type: 'gauge',
-    help: 'Time since the last successful backup of the guest; absent if the Proxmox task history has no such backup or the backup jobs of the guest are disabled.',
+    help: 'Time since the guest’s last successful backup; absent if the Proxmox task history has no such backup or the guest’s backup jobs are disabled.',
     labels: GUEST_LABELS,
   },
   proxmox_watchdog_cluster_guest_backed_up: {
@@ -86,22 +86,22 @@ const UPS_METRICS = {
   },
   proxmox_watchdog_ups_on_battery_seconds: {
     type: 'gauge',
-    help: 'Time for which the UPS has been on battery, or 0 if it is on mains power.',
+    help: 'How long the UPS has been on battery, or 0 if it is on mains power.',
     labels: UPS_LABELS,
   },
   proxmox_watchdog_ups_low_battery: {
     type: 'gauge',
-    help: 'Whether the battery of the UPS is low.',
+    help: 'Whether the UPS battery is low.',
     labels: UPS_LABELS,
   },
   proxmox_watchdog_ups_forced_shutdown: {
     type: 'gauge',
-    help: 'Whether a forced shutdown was ordered while the watchdog was running and has not been carried out yet.',
+    help: 'Whether a forced shutdown was requested while the watchdog was running and has not been carried out yet.',
     labels: UPS_LABELS,
   },
   proxmox_watchdog_ups_test_failed: {
     type: 'gauge',
-    help: 'Whether the last self-test of the UPS failed; absent while it is not responding.',
+    help: 'Whether the last UPS self-test failed; absent while the UPS is not responding.',
     labels: UPS_LABELS,
   },
   proxmox_watchdog_ups_login_refused: {
@@ -179,7 +179,7 @@ const FIXED_METRICS = {
   },
   proxmox_watchdog_host_consecutive_failures: {
     type: 'gauge',
-    help: 'Number of consecutive probe rounds in which the host did not respond.',
+    help: 'Number of consecutive checks in which the host did not respond.',
     labels: HOST_LABELS,
   },
   proxmox_watchdog_host_last_life_timestamp_seconds: {
@@ -194,17 +194,17 @@ const FIXED_METRICS = {
   },
   proxmox_watchdog_host_power_cycles_total: {
     type: 'counter',
-    help: 'Number of power cycles of the host in which power was actually cut, for any reason.',
+    help: 'Number of times the host was power-cycled for any reason, counting only cycles that actually cut the power.',
     labels: HOST_LABELS,
   },
   proxmox_watchdog_host_outage_power_cycles: {
     type: 'gauge',
-    help: 'Number of power cycles of the host in its current outage; the count survives a restart of the watchdog.',
+    help: 'Number of times the host was power-cycled during its current outage; the count survives a watchdog restart.',
     labels: HOST_LABELS,
   },
   proxmox_watchdog_host_power_cycle_limit: {
     type: 'gauge',
-    help: 'Maximum number of power cycles of the host during one outage.',
+    help: 'Maximum number of times the host may be power-cycled during one outage.',
     labels: HOST_LABELS,
   },
   proxmox_watchdog_host_would_power_cycles_total: {
@@ -229,7 +229,7 @@ const FIXED_METRICS = {
   },
   proxmox_watchdog_host_mapping_suspect: {
     type: 'gauge',
-    help: 'Whether the host appears not to be powered by the outlet that is configured for it.',
+    help: 'Whether the host appears not to be powered by its configured outlet.',
     labels: HOST_LABELS,
   },
   proxmox_watchdog_guard_refusals_total: {
@@ -244,23 +244,23 @@ const FIXED_METRICS = {
   },
   proxmox_watchdog_probe_success: {
     type: 'gauge',
-    help: 'Whether the last run of the probe got a reply.',
+    help: 'Whether the last probe run got a response.',
     labels: PROBE_LABELS,
   },
   proxmox_watchdog_probe_duration_seconds: {
     type: 'gauge',
-    help: 'Duration of the last run of the probe.',
+    help: 'Duration of the last probe run.',
     labels: PROBE_LABELS,
   },
   proxmox_watchdog_probe_attempts_total: { type: 'counter', help: 'Number of probe runs.', labels: PROBE_LABELS },
   proxmox_watchdog_probe_failures_total: {
     type: 'counter',
-    help: 'Number of probe runs that got no reply.',
+    help: 'Number of probe runs that got no response.',
     labels: PROBE_LABELS,
   },
   proxmox_watchdog_probe_broken_total: {
     type: 'counter',
-    help: 'Number of times the probe itself failed to run, as opposed to getting no reply from the host.',
+    help: 'Number of times the probe itself failed to run, as opposed to getting no response from the host.',
     labels: PROBE_LABELS,
   },
   proxmox_watchdog_reference_up: {
@@ -275,7 +275,7 @@ const FIXED_METRICS = {
   },
   proxmox_watchdog_storm: {
     type: 'gauge',
-    help: 'Whether too many hosts of the cluster are not responding at the same time.',
+    help: 'Whether too many hosts in the cluster are unresponsive at the same time.',
     labels: ['cluster'],
   },
   proxmox_watchdog_outlet_on: {
@@ -300,7 +300,7 @@ const FIXED_METRICS = {
   },
   proxmox_watchdog_power_device_up: {
     type: 'gauge',
-    help: 'Whether the power device responds; absent until the first check.',
+    help: 'Whether the power device is responding; absent until the first check.',
     labels: POWER_DEVICE_LABELS,
   },
   proxmox_watchdog_power_device_consecutive_failures: {
@@ -315,7 +315,7 @@ const FIXED_METRICS = {
   },
   proxmox_watchdog_power_device_identity_ok: {
     type: 'gauge',
-    help: 'Whether the identity of the power device matches the one recorded on first use; absent until the first check.',
+    help: 'Whether the power device’s identity matches the one recorded on first use; absent until the first check.',
     labels: POWER_DEVICE_LABELS,
   },
   proxmox_watchdog_power_operations: {
@@ -333,7 +333,7 @@ const FIXED_METRICS = {
   proxmox_watchdog_power_operation_on_overdue_seconds: {
     formerly: 'proxmox_watchdog_plan_on_overdue_seconds',
     type: 'gauge',
-    help: 'Longest time by which turning an outlet back on is overdue, or 0 if no outlet is overdue.',
+    help: 'Longest time that any outlet has stayed off after it was due to be turned back on, or 0 if none is overdue.',
     labels: NO_LABELS,
   },
   proxmox_watchdog_events_total: {
@@ -343,22 +343,22 @@ const FIXED_METRICS = {
   },
   proxmox_watchdog_loop_lag_seconds: {
     type: 'gauge',
-    help: 'Delay between the scheduled and the actual start of the last probe round.',
+    help: 'Delay between the scheduled and actual start of the last round of host checks.',
     labels: NO_LABELS,
   },
   proxmox_watchdog_last_round_timestamp_seconds: {
     type: 'gauge',
-    help: 'Unix time at which the last probe round started, or 0 if no round has started yet.',
+    help: 'Unix time at which the last round of host checks started, or 0 if none has started yet.',
     labels: NO_LABELS,
   },
   proxmox_watchdog_rounds_total: {
     type: 'counter',
-    help: 'Number of probe rounds since the process started.',
+    help: 'Number of rounds of host checks since the process started.',
     labels: NO_LABELS,
   },
   proxmox_watchdog_rounds_late_total: {
     type: 'counter',
-    help: 'Number of probe rounds that started late or were skipped.',
+    help: 'Number of rounds of host checks that started late or were skipped.',
     labels: NO_LABELS,
   },
   proxmox_watchdog_store_writable: {
@@ -373,12 +373,12 @@ const FIXED_METRICS = {
   },
   proxmox_watchdog_mode_info: {
     type: 'gauge',
-    help: 'Mode of the watchdog (dry-run or act): 1 for the mode in effect, 0 for the other.',
+    help: 'The watchdog’s mode (dry-run or act): 1 for the current mode, 0 for the other.',
     labels: ['mode'],
   },
   proxmox_watchdog_build_info: {
     type: 'gauge',
-    help: 'Versions of the watchdog and of Node.js, as labels.',
+    help: 'Watchdog and Node.js versions, as labels.',
     labels: ['version', 'node'],
   },
   proxmox_watchdog_alerts_firing: {
@@ -448,12 +448,12 @@ const FIXED_METRICS = {
   },
   proxmox_watchdog_drill_leg_success: {
     type: 'gauge',
-    help: 'Whether the test alert of the last notification drill was delivered through the channel.',
+    help: 'Whether the test alert from the last notification drill was delivered through the channel.',
     labels: ['channel'],
   },
   proxmox_watchdog_drill_leg_latency_seconds: {
     type: 'gauge',
-    help: 'Time taken to deliver the test alert of the last notification drill through the channel.',
+    help: 'Time taken to deliver the test alert from the last notification drill through the channel.',
     labels: ['channel'],
   },
   proxmox_watchdog_heartbeat_out_up: {
@@ -513,7 +513,7 @@ const FIXED_METRICS = {
   },
   proxmox_watchdog_image_check_unread: {
     type: 'gauge',
-    help: 'Number of files, folders and repositories that the last check of container images could not read.',
+    help: 'Number of files, directories and repositories that could not be read during the last container image check.',
     labels: NO_LABELS,
   },
   proxmox_watchdog_image_check_timestamp_seconds: {
@@ -528,7 +528,7 @@ const FIXED_METRICS = {
   },
   proxmox_watchdog_node_guests_not_started: {
     type: 'gauge',
-    help: 'Whether guests that should start at boot have not run since the node booted. Absent if none has ever failed to start.',
+    help: 'Whether any guest that is set to start at boot has not started since the node booted. Absent if none has ever failed to start.',
     labels: NODE_LABELS,
   },
   proxmox_watchdog_node_fence_countdown: {

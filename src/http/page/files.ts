@@ -70,8 +70,8 @@ async function bundleFromSource(): Promise<Bundle> {
     maxOutputBytes: BUNDLE_OUTPUT_BYTES,
   })
   if (end.kind !== 'exited' || end.exitCode !== 0) {
-    const why = end.kind === 'not-started' ? end.sentence : timedOut ? 'It took too long.' : stderr.trim()
-    throw new Error(`The page could not be bundled. Run npm ci in the clone, then reload the page. ${why}`)
+    const why = end.kind === 'not-started' ? end.sentence : timedOut ? 'Bundling timed out.' : stderr.trim()
+    throw new Error(`The web page could not be bundled. Run npm ci in the Git checkout, then reload the page. ${why}`)
   }
   const printed: [path: string, base64: string][] = JSON.parse(stdout)
   return new Map(printed.map(([path, base64]) => [path, Buffer.from(base64, 'base64')]))

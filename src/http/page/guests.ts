@@ -181,7 +181,7 @@ export async function previewGuestAction(daemon: Daemon, action: Omit<GuestActio
   const guest = clusterNamed(daemon, action.cluster)?.model.guests.find(({ id }) => id === action.guest)
   const refused = refusal && { code: refusal.code, sentence: refusal.sentence }
   if (guest === undefined) return { will: [], refused }
-  const effect = isStart ? 'will be started' : 'will continue from where it stopped'
+  const effect = isStart ? 'will be started' : 'will be resumed'
   return {
     will: [`${guestTitle(guest)} ${effect} on ${guest.node}.`],
     against: !isStart && guest.row.status === 'paused' ? ['Someone may have paused this VM on purpose.'] : [],

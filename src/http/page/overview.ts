@@ -143,7 +143,7 @@ type AlertingSections = Pick<Overview, 'undelivered' | 'alerts' | 'firing' | 'si
 
 const NO_ALERTING: AlertingSections = {
   undelivered: [
-    { tone: 'critical', sentence: 'Alerts cannot be read, and notifications may not be sent. See the log.' },
+    { tone: 'critical', sentence: 'Alerts could not be loaded, and notifications may not be sent. See the log.' },
   ],
   alerts: [],
   firing: 0,

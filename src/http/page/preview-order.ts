@@ -43,7 +43,7 @@ export function previewOrder(daemon: Daemon, order: OperatorRequest): PreviewDet
   const draft = new Draft(look.state, look.now)
   handleOperatorRequest(draft, order)
   const answer = draft.effects.find((effect) => effect.kind === 'answer')
-  if (answer === undefined) throw new TypeError('every order is answered')
+  if (answer === undefined) throw new TypeError('expected a response to the command')
   const refused = answer.ok ? undefined : { code: answer.code, sentence: answer.sentence }
   if (order.order === 'switch') return { ...previewSwitch(order, look, refused?.sentence ?? ''), refused }
   if (refused !== undefined) return { will: [], refused }
@@ -85,9 +85,9 @@ function describeEffect(order: Exclude<OperatorRequest, SwitchOrderRequest>): st
     case 'maintenance':
       return `${order.host} will be in maintenance for ${durationText(order.forMs)}. It will still be monitored, but not power-cycled.`
     case 'maintenance-end':
-      return `The maintenance of ${order.host} will end.`
+      return `Maintenance will end for ${order.host}.`
     case 'clear-lockout':
-      return `The lockout, the cycle counter and any outlet mapping warning of ${order.host} will be cleared.`
+      return `The lockout, the power cycle count and any outlet mapping warning will be cleared for ${order.host}.`
     case 'accept-device':
     case 'postpone':
       return undefined
@@ -161,7 +161,7 @@ function previewSwitch(order: SwitchOrderRequest, look: ViewContext, refusal: st
   const objections = guards.filter(({ code }) => !isAlive || code !== 'evidence-missing')
   const notes = [
     ...(modeOf(state) === 'dry-run'
-      ? ['Dry-run only stops automatic actions. If you confirm, the power will really be cut.']
+      ? ['Dry-run mode only blocks automatic actions. If you confirm, the power will really be cut.']
       : []),
     ...(order.protected && outlets.some((outlet) => outlet.protected)
       ? ['This outlet is protected, but will be switched anyway.']

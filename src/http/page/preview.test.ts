@@ -50,7 +50,7 @@ test.each(['pve2', 'strip/1'])(
 
 test('in dry-run the preview warns that a manual power cycle really cuts power', async () => {
   const { against } = await preview(cycle('pve2'), { ...dead(), policy: { ...POLICY, mode: 'dry-run' } })
-  expect(against).toEqual(['Dry-run only stops automatic actions. If you confirm, the power will really be cut.'])
+  expect(against).toEqual(['Dry-run mode only blocks automatic actions. If you confirm, the power will really be cut.'])
 })
 
 test.each<[string, Action, State?]>([
@@ -125,7 +125,7 @@ test.each<[RouteName, Action, string]>([
   ['orders', { order: 'maintenance', host: 'pve1', forMs: HOUR, reason: 'fan' }, 'in maintenance for 1 h'],
   ['acknowledge', { order: 'acknowledge', id: 3 }, 'escalations for “pve2 is down”'],
   ['silence', { order: 'silence', matchers: ['host=pve2'], forMs: HOUR }, '1 firing alert: pve2 is down'],
-  ['endSilence', { order: 'end-silence', id: 3 }, 'a=b by cli:root'],
+  ['endSilence', { order: 'end-silence', id: 3 }, 'a=b (created by cli:root)'],
   ['drill', { order: 'drill' }, 'test alert'],
   ['disarmNodeWatchdog', { order: 'disarm', node: 'pve1', forMs: HOUR }, 'disarmed for 1 h'],
   ['armNodeWatchdog', { order: 'arm', node: 'pve1' }, 'armed again'],

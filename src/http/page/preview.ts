@@ -126,7 +126,7 @@ function previewAcknowledge({ alerting }: Daemon, alert: number): PreviewDetails
   return {
     will: [
       `There will be no more reminders or escalations for “${what}”.`,
-      'It stays on this page until it is resolved.',
+      'The alert will stay on this page until it is resolved.',
     ],
   }
 }
@@ -142,7 +142,7 @@ function previewSilence({ alerting }: Daemon, texts: readonly string[], forMs: n
   const which = muted.length === 0 ? '' : `: ${abbreviateNames(muted.map((incident) => asClause(summaryOf(incident))))}`
   return {
     will: [
-      `For ${durationText(forMs)}, nobody will be notified of alerts that match ${texts.join(' and ')}.`,
+      `For ${durationText(forMs)}, no notifications will be sent for alerts that match ${texts.join(' and ')}.`,
       `This silences ${atLeast}${count(muted.length, 'firing alert')}${which}.`,
       'A silence does not prevent power cycles.',
     ],
@@ -153,15 +153,15 @@ function previewSilence({ alerting }: Daemon, texts: readonly string[], forMs: n
 function previewEndSilence({ alerting }: Daemon, number: number): PreviewDetails {
   const found = alerting?.silences().find((each) => each.id === number)
   if (found === undefined) return refusedPreview('unknown-silence', `There is no silence ${number}, or it has expired.`)
-  const which = `The silence of ${found.matchers.join(' and ')} by ${found.by}`
+  const which = `The silence for ${found.matchers.join(' and ')} (created by ${found.by})`
   return { will: [`${which} will end. You will be notified of matching alerts that are still firing.`] }
 }
 
 function previewDrill({ alerting }: Daemon, only: string | undefined): PreviewDetails {
   const all = alerting === undefined ? [] : configuredChannels(alerting.status()).map(({ channel }) => channel)
-  if (all.length === 0) return refusedPreview('no-channel', 'No channel is configured.')
+  if (all.length === 0) return refusedPreview('no-channel', 'No notification channel is configured.')
   if (only !== undefined && !all.includes(only)) {
-    return refusedPreview('no-channel', `No channel is called ${only}. Configured: ${list(all)}.`)
+    return refusedPreview('no-channel', `There is no channel named ${only}. Configured: ${list(all)}.`)
   }
   return {
     will: [
@@ -193,7 +193,7 @@ function previewArm(daemon: Daemon, name: NodeName): PreviewDetails {
   const { row } = work
   return {
     will: [
-      `The watchdog of ${name.node} will be armed again: with HA in use, the node resets itself if it loses quorum.`,
+      `The watchdog of ${name.node} will be armed again. If HA is in use, the node will reset itself if it loses quorum.`,
     ],
     against:
       row?.goal === 'disarmed' ? [`It was disarmed by ${row.by}${row.reason ? `: ${asClause(row.reason)}` : ''}.`] : [],
@@ -214,7 +214,7 @@ function previewForcedShutdown(daemon: Daemon, unit: string): PreviewDetails {
   const state = daemon.state()
   const { ups } = state.policy
   if (ups?.units.some(({ name }) => name === unit) !== true)
-    return refusedPreview('not-found', `No UPS is called ${unit}.`)
+    return refusedPreview('not-found', `There is no UPS named ${unit}.`)
   const hosts = ups.hosts.filter(({ units }) => units.includes(unit)).map(({ host }) => host)
   const mode = modeOf(state)
   return {
@@ -223,7 +223,9 @@ function previewForcedShutdown(daemon: Daemon, unit: string): PreviewDetails {
       'The shutdown cannot be stopped once it has begun.',
       ...(mode === 'act'
         ? []
-        : ['In dry-run the watchdog shuts nothing down, but the UPS is still told to. Running hosts may lose power.']),
+        : [
+            'In dry-run mode the watchdog will not shut anything down, but the forced shutdown command will still be sent to the UPS. Running hosts may lose power.',
+          ]),
       ...planRisks(state, ups).flatMap(({ grave, sentence }) => (grave ? [sentence] : [])),
     ],
     typeToConfirm: unit,

@@ -109,7 +109,7 @@ export function headlineOf(
   if (unlistedAlerts > 0)
     return {
       tone: 'warning',
-      sentence: `${count(unlistedAlerts, 'older alert is', 'older alerts are')} firing and not listed.`,
+      sentence: `${count(unlistedAlerts, 'older alert is', 'older alerts are')} firing but not listed.`,
     }
   const up = hosts.filter(({ verdict }) => verdict === 'up').length
   if (health.ready && up < hosts.length)

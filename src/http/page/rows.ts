@@ -66,7 +66,7 @@ export function deviceRows({ devices }: Status, outlets: readonly Outlet[]): Dev
       model: device.pinned?.model,
       tone: replaced || stale || device.faults !== undefined ? 'warning' : device.reachable === null ? 'unknown' : 'ok',
       sentence: replaced
-        ? 'This is not the device that was at this address before.'
+        ? 'A different device is now responding at this address.'
         : [deviceState(device), ...(device.faults ?? []).map(({ sentence }) => sentence)].join(' · '),
       replaced,
       stale,

@@ -104,7 +104,7 @@ export function previewUpdate(daemon: Daemon, action: UpdateAction): PreviewDeta
     case 'resume-update':
       return {
         will: [
-          `The update will continue${action.now === true ? ', even outside its windows' : ''}: ${progressOf(run)}.`,
+          `The update will continue${action.now === true ? ', even outside the update windows' : ''}: ${progressOf(run)}.`,
         ],
         against: run.state === 'stopped' ? [run.sentence] : [],
         facts: [run.id, run.state, run.code],
@@ -126,7 +126,9 @@ function previewStart(daemon: Daemon, action: UpdateAction & { order: 'plan-upda
   if (policy === undefined) return refusedPreview('not-configured', NOT_CONFIGURED)
   const { only = policy.hosts, securityOnly = policy.securityOnly } = action
   if (action.order === 'plan-update') {
-    return { will: [`\`apt-get update\` and the checks will run on ${abbreviateNames(only)}. Nothing is installed.`] }
+    return {
+      will: [`\`apt-get update\` and the checks will run on ${abbreviateNames(only)}. Nothing will be installed.`],
+    }
   }
   const [hold] = holdsOn(state, 'update-order', {}, daemon.now())
   if (hold !== undefined) return refusedPreview(hold.code, hold.sentence)
@@ -135,11 +137,13 @@ function previewStart(daemon: Daemon, action: UpdateAction & { order: 'plan-upda
     will: [
       describeUpdateStart(abbreviateNames(only)),
       `It will install ${securityOnly ? 'security updates only' : 'all updates'}, starting ${waits ? 'when the next window opens' : 'now'}.`,
-      'All hosts are checked before any is changed. Use Plan to see the results of those checks first.',
+      'All hosts will be checked before any changes are made. Use Plan to see the results of those checks first.',
     ],
     against: [
-      ...(policy.unmovableGuests === 'shut-down' ? ['Guests that cannot be migrated are shut down for a reboot.'] : []),
-      ...(policy.onHungReboot === 'cycle' ? ['A host whose reboot hangs is power-cycled.'] : []),
+      ...(policy.unmovableGuests === 'shut-down'
+        ? ['Guests that cannot be migrated will be shut down if their host needs a reboot.']
+        : []),
+      ...(policy.onHungReboot === 'cycle' ? ['If a host hangs while rebooting, it will be power-cycled.'] : []),
     ],
     typeToConfirm: 'update',
     facts: [policy, waits],

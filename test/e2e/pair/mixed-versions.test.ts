@@ -114,7 +114,9 @@ test.skipIf(reason)(
 
     const oldAgain = await start(Released, 1, clock)
     await hangVm()
-    expect((await current.reports('guest-recovering')).sentence).toContain('That makes 2 resets in 24 hours.')
+    expect((await current.reports('guest-recovering')).sentence).toContain(
+      'This is reset number 2 in the last 24 hours.',
+    )
     await handOver(current, oldAgain)
 
     await hangVm()

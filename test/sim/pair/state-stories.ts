@@ -179,6 +179,6 @@ export const STATE_STORIES = {
     await site.open()
     site.etcd.write({ expect: {}, put: [[`${ROWS_KEY_PREFIX}hosts/pve1`, '{"host":']] })
     await site.a.stop()
-    assert.match(doubt(await site.successor()), /rows\/hosts\/pve1 in etcd cannot be used/)
+    assert.match(doubt(await site.successor()), /rows\/hosts\/pve1 is unreadable/)
   },
 } satisfies Record<string, Story>
