@@ -97,25 +97,22 @@ describe('the alerting configuration', () => {
   it.each([
     [
       'channels: [{ name: a, type: chat, webhook: { env: A } }, { name: a, type: pager, number: "1" }]',
-      'there are two channels called a (line 2)',
+      'there are two channels named a (line 2)',
     ],
-    [`${CHANNELS}alerts: { receivers: [{ name: ops, chain: [chart] }] }`, 'there is no channel called chart'],
-    [`${CHANNELS}alerts: { routes: [{ receivers: [opps] }] }`, 'there is no receiver called opps'],
+    [`${CHANNELS}alerts: { receivers: [{ name: ops, chain: [chart] }] }`, 'there is no channel named chart'],
+    [`${CHANNELS}alerts: { routes: [{ receivers: [opps] }] }`, 'there is no receiver named opps'],
     ['alerts: { routes: [{ match: ["a"], receivers: [] }] }', 'a'],
     ['alerts: { quietHours: { from: "25:00", to: "07:00" } }', 'expected a time of day such as "22:00"'],
     [
       'alerts: { quietHours: { from: "22:00", to: "07:00", timeZone: Mars/Olympus } }',
       'expected a time zone name such as Europe/Berlin',
     ],
-    ['alerts: { inhibit: [{ source: [a=b], target: [c=d], equal: [] }] }', 'at least one label is expected'],
+    ['alerts: { inhibit: [{ source: [a=b], target: [c=d], equal: [] }] }', 'expected at least one label'],
     ['hooks: {}', 'set a token, or a username and password'],
     ['hooks: { username: am, token: { env: T } }', 'a username and a password must be set together'],
     ['heartbeats: [{ name: hc, type: ping, url: { env: U }, every: 5s }]', 'expected at least 12s'],
-    ['deadman: { probe: [{ name: pve1, address: 10.0.0.9 }] }', 'there are two hosts called pve1'],
-    [
-      'channels: [{ name: chat, type: chatt, webhook: { env: A } }]',
-      'there is no such type: one of url, chat, pager is expected',
-    ],
+    ['deadman: { probe: [{ name: pve1, address: 10.0.0.9 }] }', 'there are two hosts named pve1'],
+    ['channels: [{ name: chat, type: chatt, webhook: { env: A } }]', 'unknown type: expected one of url, chat, pager'],
   ])('the alerting configuration %s is rejected', (text, message) => {
     expect(refused(text).join('\n')).toContain(message)
   })

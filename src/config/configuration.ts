@@ -157,7 +157,7 @@ function findDuplicateProbes({ probes, path }: ProbedTarget): ConfigFinding[] {
   return probes.flatMap((probe, index) => {
     const first = probes.findIndex(({ name }) => name === probe.name)
     if (first === index) return []
-    return [{ path: [...path, index], first: [...path, first], message: `the probe ${probe.name} is given twice` }]
+    return [{ path: [...path, index], first: [...path, first], message: `the probe ${probe.name} is listed twice` }]
   })
 }
 
@@ -186,10 +186,10 @@ function checkRoundInterval(
   if (slowest === undefined || slowest.ms < intervalMs) return []
   const took = formatDuration(slowest.ms)
   if (!intervalGiven) {
-    const message = `the probe ${slowest.name} may take ${took}, but a round must end within \`rounds.interval\`, which is ${formatDuration(intervalMs)} by default`
+    const message = `the probe ${slowest.name} may take ${took}, but it must finish within \`rounds.interval\`, which is ${formatDuration(intervalMs)} by default`
     return [{ path: slowest.path, message }]
   }
-  const message = `a round must be longer than its slowest probe, but ${slowest.name} may take ${took}`
+  const message = `the interval must be longer than the slowest probe, but ${slowest.name} may take ${took}`
   return [{ path: ['rounds', 'interval'], first: slowest.path, message, value: formatDuration(intervalMs) }]
 }
 

@@ -49,7 +49,9 @@ export function renderInitialConfiguration(initial: InitialConfiguration): strin
     ...initial.devices.flatMap(powerDeviceLines),
     ...channelLines(),
     'hosts:',
-    ...(known.length === 0 ? ['  # No host is known yet: uncomment the lines below, and fill in the addresses.'] : []),
+    ...(known.length === 0
+      ? ['  # No hosts are configured yet. Uncomment the lines below and fill in the addresses.']
+      : []),
     ...uniqueNames(known).flatMap((guess) => hostLines(guess, '  ')),
     ...unknown.flatMap((guess) => hostLines(guess, '  # ')),
     '  # A machine without a power device is only monitored:',
@@ -63,15 +65,15 @@ export function renderInitialConfiguration(initial: InitialConfiguration): strin
 function headerLines(): string[] {
   return [
     '# yaml-language-server: $schema=./proxmox-watchdog.schema.json',
-    '# Configuration of proxmox-watchdog. `proxmox-watchdog config check` reports errors and risks in it;',
-    '# `proxmox-watchdog config schema > proxmox-watchdog.schema.json` helps editors to complete and check it.',
+    '# proxmox-watchdog configuration. Run `proxmox-watchdog config check` to find errors and risks.',
+    '# `proxmox-watchdog config schema > proxmox-watchdog.schema.json` enables completion and validation in editors.',
     '',
     '# dry-run only reports the power cycles that would have happened. Once you have verified the outlets',
     '# (`proxmox-watchdog outlets verify HOST`) and had a night without false alarms, change it to act.',
     'mode: dry-run',
     '',
-    '# Metrics, state and alerts can be read on this port without a login. 127.0.0.1 limits that to this machine. Use its',
-    '# own address, or 0.0.0.0, if browsers, Prometheus or other watchdogs connect from elsewhere.',
+    '# Metrics, state and alerts can be read on this port without a login. 127.0.0.1 allows only local access. Use this',
+    '# machine’s address or 0.0.0.0 if browsers, Prometheus or other watchdogs connect from elsewhere.',
     'http: { listen: 127.0.0.1, port: 8000 }',
     '',
     '# Timing and limits. These are the defaults.',
@@ -79,7 +81,7 @@ function headerLines(): string[] {
     'recovery:',
     '  offHold: 10m            # how long the power stays off',
     '  bootGrace: 10m          # how long a host may take to boot',
-    '  maxCyclesPerOutage: 5   # after this many, the watchdog gives up and alerts you',
+    '  maxCyclesPerOutage: 5   # after this many power cycles, the watchdog gives up and alerts you',
     '',
   ]
 }
@@ -87,7 +89,7 @@ function headerLines(): string[] {
 function referenceLines(gateway: string | undefined): string[] {
   const found = gateway !== undefined && isNetworkAddress(gateway)
   return [
-    '# Targets that always respond while the network is healthy. Without one, a loose cable on this machine looks like dead hosts.',
+    '# Targets that always respond while the network is healthy. Without one, a loose cable on this machine makes every host look dead.',
     'references:',
     `  ${found ? '' : '# '}- { name: gateway, address: ${found ? JSON.stringify(gateway) : 'ADDRESS'}, probes: [icmp] }`,
     '',
@@ -140,7 +142,7 @@ function outletValue(outlet: string): string {
 /** Returns example notification channels, which are commented out because the user has to choose and configure them. */
 function channelLines(): string[] {
   return [
-    '# Where alerts go, and which service notices if the watchdog stops (docs/alerting.md). Try `proxmox-watchdog alerts test`.',
+    '# Notification channels, and heartbeats to detect a stopped watchdog (docs/alerting.md). Test with `proxmox-watchdog alerts test`.',
     '# channels:',
     '#   - { name: phone, type: ntfy, topic: { env: NTFY_TOPIC } }',
     '#   - { name: chat, type: discord, webhook: { env: DISCORD_WEBHOOK } }',

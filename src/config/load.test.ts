@@ -121,8 +121,8 @@ ${POWER_STRIP_YAML}hosts:
   - { name: b, address: 10.0.0.2, power: [{ device: strip, outlet: 0 }] }
 `
     expect(refused(text)).toEqual([
-      '/etc/w/c.yaml:1:7: mode: one of dry-run, act is expected (found acting); did you mean "act"?',
-      '/etc/w/c.yaml:5:68: hosts[1].power[0].outlet: outlet 0 of strip already feeds a; turning it off would power off both hosts (line 4)',
+      '/etc/w/c.yaml:1:7: mode: expected one of dry-run, act (found acting); did you mean "act"?',
+      '/etc/w/c.yaml:5:68: hosts[1].power[0].outlet: outlet 0 of strip already powers a; turning it off would power off both hosts (line 4)',
     ])
   })
 

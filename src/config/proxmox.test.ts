@@ -51,12 +51,9 @@ describe('proxmox in the configuration', () => {
     [entry('').replace('!watchdog', ''), 'expected a token ID such as watchdog@pve!watchdog'],
     [
       entry('').replace('cluster: home', 'cluster: away'),
-      'no host is in a cluster called away (known: home); add `cluster: away` to its nodes under `hosts`',
+      'no host is in a cluster named away (known: home); add `cluster: away` to its nodes under `hosts`',
     ],
-    [
-      `${entry('').slice(0, -1)}, ${entry('').slice('proxmox: ['.length)}`,
-      'there are two Proxmox clusters called home',
-    ],
+    [`${entry('').slice(0, -1)}, ${entry('').slice('proxmox: ['.length)}`, 'there are two Proxmox clusters named home'],
     [entry(', ssh: { keyFile: id_ed25519 }'), 'expected an absolute path'],
   ])('the Proxmox configuration %s is rejected', (text, message) => {
     expect(refused(text)).toContain(message)

@@ -13,6 +13,6 @@ export function resolveCluster({ token, login, ...cluster }: Cluster, guests: Pa
 function authOf(token: Cluster['token'], login: Cluster['login']) {
   if (token !== undefined) return { kind: 'token', ...token } as const
   // The schema requires either a token or a login.
-  if (login === undefined) throw new TypeError('neither a token nor a login')
+  if (login === undefined) throw new TypeError('the cluster has neither a token nor a login')
   return { kind: 'ticket', ...login } as const
 }

@@ -44,8 +44,8 @@ export function describeEncodingError(bytes: Uint8Array, lookedAt = (line: strin
     if (isUtf8(Buffer.from(line, 'latin1'))) continue
     const column = lookedAt(line).search(/[\x80-\xff]/) + 1
     if (column === 0) continue
-    const where = `in line ${index + 1}, at character ${column},`
-    return `it is not valid UTF-8: ${where} there is a character from a Windows or other legacy code page; save the file again as UTF-8 (Notepad: Save as, Encoding: UTF-8)`
+    const where = `line ${index + 1}, column ${column}`
+    return `it is not valid UTF-8: ${where} has a character from a Windows or other legacy code page; save the file again as UTF-8 (Notepad: Save as, Encoding: UTF-8)`
   }
   return undefined
 }

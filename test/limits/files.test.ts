@@ -50,7 +50,7 @@ test.each([
 ])('one entry too many in %s is refused with the list and its limit', (path, max, text, entry) => {
   const entries = Array.from({ length: max + 1 }, (_, index) => entry.replace('#', `${index}`))
   writeFileSync(file, text.replace('LIST', `[${entries.join(', ')}]`))
-  expect(formatProblems(problemsOfFile())).toContain(`${path}: at most ${max} entries are expected`)
+  expect(formatProblems(problemsOfFile())).toContain(`${path}: expected at most ${max} entries`)
 })
 
 test('an event lists 8 of 60 problems and a check lists 50, and both count the rest', () => {

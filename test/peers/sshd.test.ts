@@ -82,7 +82,9 @@ describe.skipIf(reason)('a real sshd', () => {
   test('a key that is missing, or is not a private key, is named as the reason', async () => {
     expect((await shell('absent').look('pve1')).sentence).toMatch(/the private key .*absent does not exist/)
     writeFileSync(join(folder, 'text'), 'not a key', { mode: 0o600 })
-    expect((await shell('text').look('pve1')).sentence).toMatch(/text is not a private key without a passphrase/)
+    expect((await shell('text').look('pve1')).sentence).toMatch(
+      /text is not a valid private key or is protected by a passphrase/,
+    )
   })
 
   test('an sshd whose host key has changed is refused', async () => {

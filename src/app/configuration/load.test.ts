@@ -44,9 +44,7 @@ describe('loadConfiguration', () => {
   it('loadConfiguration rejects names in an unknown code page', () => {
     const file = join(folder, 'latin.yaml')
     writeFileSync(file, Buffer.from(`${TEXT}cluster: Küche # für\n`, 'latin1'))
-    expect(sentence({ file, env: {} })).toContain(
-      'it is not valid UTF-8: in line 3, at character 11, there is a character',
-    )
+    expect(sentence({ file, env: {} })).toContain('it is not valid UTF-8: line 3, column 11 has a character')
   })
 
   it('loadConfiguration stops reading a huge file once it exceeds the limit', () => {
@@ -57,7 +55,7 @@ describe('loadConfiguration', () => {
 
   it('loadConfiguration accepts a configuration from the environment alone', () => {
     expect(sentence({ env: { HOSTS: 'a=1.2.3.4' } })).toBe('accepted')
-    expect(sentence({ env: {} })).toContain('there is no configuration')
+    expect(sentence({ env: {} })).toContain('no configuration found')
   })
 
   it('loadConfiguration warns about a world-writable file', () => {

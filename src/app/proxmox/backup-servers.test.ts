@@ -122,7 +122,7 @@ test('a server that is off by design raises nothing, but a wrong secret still do
     token: { id: LAB_PBS_TOKEN.id, secret: { reveal: () => 'hunter2' } },
   })
   expect(alerts).toEqual(['PbsUnwatched vault'])
-  expect(text).toMatch(/^(?!.*hunter2).*does not accept the token watchdog@pbs!lab/)
+  expect(text).toMatch(/^(?!.*hunter2).*rejected the token watchdog@pbs!lab/)
   await server.cause('off')
   expect((await check({ mayBeOff: true })).alerts).toEqual([])
 })
@@ -157,7 +157,7 @@ test('proxmox check passes a good token, and says what is wrong with a bad one o
     await access({ mayBeOff: true, token: { id: LAB_PBS_TOKEN.id, secret: { reveal: () => 'x' } } }),
   ).toMatchObject({
     ok: false,
-    trouble: [expect.stringContaining('does not accept the token')],
+    trouble: [expect.stringContaining('rejected the token')],
   })
   server.privileges = ['Datastore.Audit']
   expect(await access()).toMatchObject({ ok: false, mend: expect.stringContaining('acl update /remote RemoteAudit') })

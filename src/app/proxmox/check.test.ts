@@ -126,7 +126,9 @@ describe('proxmox check', () => {
       'ok',
       'ok',
     ])
-    expect(found.endpoints[2]?.trouble.join()).toContain('All endpoints of an entry must be in the same cluster')
+    expect(found.endpoints[2]?.trouble.join()).toContain(
+      'All endpoints of a `proxmox` entry must be in the same cluster',
+    )
     expect(found.endpoints[6]?.trouble.join()).toMatch(/The node's clock is (?:89|90) s behind the watchdog's/)
     expect(JSON.stringify(found)).not.toContain(SECRET)
   })

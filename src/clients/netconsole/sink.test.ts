@@ -95,7 +95,7 @@ describe('the sink', () => {
     expect(again).toEqual({
       ok: false,
       code: 'EADDRINUSE',
-      sentence: `netconsole cannot listen on 127.0.0.1, UDP port ${first.port}: the port is already in use.`,
+      sentence: `The netconsole receiver cannot listen on 127.0.0.1, UDP port ${first.port}: the port is already in use.`,
     })
     const { port } = first
     await first.close()

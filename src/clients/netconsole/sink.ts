@@ -37,7 +37,7 @@ export function openNetconsole(settings: NetconsoleSettings, parts: NetconsolePa
       resolve({
         ok: false,
         code,
-        sentence: `netconsole cannot listen on ${listen}, UDP port ${port}: ${describeBindError(code)}.`,
+        sentence: `The netconsole receiver cannot listen on ${listen}, UDP port ${port}: ${describeBindError(code)}.`,
       })
     }
     socket.once('error', fail)
@@ -53,7 +53,7 @@ function describeBindError(code: string): string {
     case 'EADDRINUSE':
       return 'the port is already in use'
     case 'EADDRNOTAVAIL':
-      return 'this machine has no such address'
+      return 'the address is not assigned to a local interface'
     case 'EACCES':
       return 'permission denied (ports below 1024 are privileged)'
     default:
@@ -166,7 +166,7 @@ export class NetconsoleSink {
   }
 
   #onSocketError(error: Error): void {
-    this.#parts.onFailure?.(`netconsole has stopped receiving: ${error.message}.`)
+    this.#parts.onFailure?.(`The netconsole receiver stopped: ${error.message}.`)
     void this.close()
   }
 }

@@ -103,7 +103,7 @@ export class NutConnection {
     try {
       password = unit.password.reveal()
     } catch {
-      return failure('access-denied', `The password for upsd at ${this.server} cannot be read.`)
+      return failure('access-denied', `Could not read the password for upsd at ${this.server}.`)
     }
     const user = await this.ask('USERNAME', unit.username)
     const said = user.ok ? await this.ask('PASSWORD', password) : user
@@ -112,7 +112,8 @@ export class NutConnection {
 
   async #startTls({ tls, host }: NutUnit): Promise<NutOutcome<void>> {
     const loaded = loadPin(tls ?? { verify: false })
-    if (!loaded.ok) return failure('tls', `upsd at ${this.server} cannot be checked: ${loaded.sentence}.`)
+    if (!loaded.ok)
+      return failure('tls', `Could not verify the certificate of upsd at ${this.server}: ${loaded.sentence}.`)
     const started = await this.ask('STARTTLS')
     if (!started.ok) return started
     const plain = this.#socket

@@ -132,5 +132,5 @@ class NutWatch implements UpsWatch {
 }
 
 function unknownUps(ups: string): UpsAnswer {
-  return { ok: false, code: 'unknown-ups', sentence: `No UPS is called ${ups}.` }
+  return { ok: false, code: 'unknown-ups', sentence: `There is no UPS named ${ups}.` }
 }

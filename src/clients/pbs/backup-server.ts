@@ -68,7 +68,9 @@ export function createBackupServer(settings: BackupServerSettings): BackupServer
       if (response.ok)
         return resultOf(settings, url.pathname, { ...response, text: response.text.replaceAll(secret, '***') })
       const hint =
-        response.code === 'tls' && tls === undefined ? ' Set `tls.fingerprint` to the one on its dashboard.' : ''
+        response.code === 'tls' && tls === undefined
+          ? ' Set `tls.fingerprint` to the fingerprint shown on the server’s dashboard.'
+          : ''
       return failure(response.code, `Could not query ${name} at ${base.host}: ${response.sentence}.${hint}`)
     },
     grantCommand(needs) {
@@ -97,12 +99,12 @@ function resultOf({ name, token }: BackupServerSettings, path: string, { status,
   if (status === 200) {
     const value = parseJsonObject(text)?.data
     if (value !== undefined) return { ok: true, value }
-    return failure('malformed-answer', `${name} did not respond like a Proxmox Backup Server. Check its \`url\`.`)
+    return failure('malformed-answer', `${name} does not appear to be a Proxmox Backup Server. Check its \`url\`.`)
   }
   if (status === 401)
     return failure(
       'unauthorized',
-      `${name} does not accept the token ${token.id}. Check its ID, its secret and its expiry date.`,
+      `${name} rejected the token ${token.id}. Check the token’s ID, secret and expiry date.`,
     )
   // Servers before 3.2 do not have /admin/gc. No other path is expected to be missing.
   const code = status === 404 && path.endsWith('/admin/gc') ? 'not-supported' : (FAILURES[status] ?? 'server-error')

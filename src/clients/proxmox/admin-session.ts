@@ -55,7 +55,7 @@ export class AdminSession {
     if (!answer.ok) return answer
     const { ticket, CSRFPreventionToken } = (answer.data ?? {}) as Readonly<Record<string, unknown>>
     if (typeof ticket !== 'string' || typeof CSRFPreventionToken !== 'string') {
-      return failure('malformed-answer', `${this.#origin} returned no ticket for the login.`)
+      return failure('malformed-answer', `${this.#origin} did not return a login ticket.`)
     }
     if (ticket.startsWith(CHALLENGE_PREFIX)) {
       this.#challenge = ticket
@@ -81,7 +81,7 @@ export class AdminSession {
     const body = parseJsonObject(answer.text)
     return body !== undefined && 'data' in body
       ? { ok: true, data: body.data }
-      : failure('malformed-answer', `${this.#origin} is not the API of Proxmox VE, which usually has port 8006.`)
+      : failure('malformed-answer', `${this.#origin} is not a Proxmox VE API. The API usually listens on port 8006.`)
   }
 }
 

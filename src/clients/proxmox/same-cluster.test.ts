@@ -36,8 +36,8 @@ test('an endpoint of another cluster is excluded, regardless of its position in 
     expect([...findForeignEndpoints(reported)]).toEqual([
       [
         'https://other',
-        "https://other is in cluster 'prod', but https://pve1 and https://pve2 are in 'lab', so its data is ignored. " +
-          'All endpoints of an entry must be in the same cluster.',
+        "https://other is in cluster 'prod', but https://pve1 and https://pve2 are in 'lab'. Data from https://other is ignored. " +
+          'All endpoints of a `proxmox` entry must be in the same cluster.',
       ],
     ])
   }
@@ -57,7 +57,7 @@ test('another cluster is detected even if it has the same cluster and node names
 
 test('a standalone node is excluded from a cluster', () => {
   const alone: EndpointStatus = { endpoint: 'https://alone', status: cluster(undefined, '10.0.0', ['pve9'], 'pve9') }
-  expect(findForeignEndpoints([lab('pve1'), alone]).get('https://alone')).toMatch(/a node that is in no cluster/)
+  expect(findForeignEndpoints([lab('pve1'), alone]).get('https://alone')).toMatch(/a standalone node/)
   expect(findForeignEndpoints([alone]).size).toBe(0)
 })
 
@@ -69,7 +69,7 @@ test('a member is not excluded because it joined recently or because only its ad
 test('an endpoint is excluded if it is a different node than the configuration says', () => {
   const reported = [{ ...lab('pve2'), configuredNode: 'pve1' }, lab('pve3')]
   expect([...findForeignEndpoints(reported)]).toEqual([
-    ['https://pve2', 'https://pve2 is pve2 and not pve1 as configured, so its data is ignored.'],
+    ['https://pve2', 'https://pve2 is configured as pve1 but identifies itself as pve2, so its data is ignored.'],
   ])
 })
 

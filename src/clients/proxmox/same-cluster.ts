@@ -31,7 +31,7 @@ export function findForeignEndpoints(reported: readonly EndpointStatus[]): Reado
     if (configuredNode === undefined || local === configuredNode) continue
     foreign.set(
       endpoint,
-      `${endpoint} is ${local ?? 'an unnamed node'} and not ${configuredNode} as configured, ` +
+      `${endpoint} is configured as ${configuredNode} but identifies itself as ${local ?? 'an unnamed node'}, ` +
         'so its data is ignored.',
     )
   }
@@ -50,9 +50,9 @@ function isSameCluster(a: ClusterStatus, b: ClusterStatus): boolean {
 function describeMismatch(endpoint: string, status: ClusterStatus, main: readonly EndpointStatus[]): string {
   const named = main[0]?.status.name
   const others = list(main.map((each) => each.endpoint))
-  const own = status.name === undefined ? 'a node that is in no cluster' : `in cluster '${status.name}'`
+  const own = status.name === undefined ? 'a standalone node' : `in cluster '${status.name}'`
   const verb = main.length === 1 ? 'is' : 'are'
-  const their = named === undefined ? `${verb} in no cluster` : `${verb} in '${named}'`
+  const their = named === undefined ? `${verb} not in a cluster` : `${verb} in '${named}'`
   const alike = named !== undefined && named === status.name ? ', which has the same name but different members' : ''
-  return `${endpoint} is ${own}, but ${others} ${their}${alike}, so its data is ignored. All endpoints of an entry must be in the same cluster.`
+  return `${endpoint} is ${own}, but ${others} ${their}${alike}. Data from ${endpoint} is ignored. All endpoints of a \`proxmox\` entry must be in the same cluster.`
 }

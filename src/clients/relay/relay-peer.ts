@@ -67,7 +67,7 @@ async function queryStates(
 
 function parseResponse({ status, text }: HttpResponse, keys: readonly string[]): RelayAnswer {
   if (status === 401 || status === 403) {
-    return failure('credentials-refused', 'the token was rejected: both relays need the same one')
+    return failure('credentials-refused', 'the token was rejected: both relays must use the same token')
   }
   if (status === 404)
     return failure('not-found', 'the server has no relay endpoint: check the address and its relay configuration')

@@ -63,7 +63,7 @@ function failureOf(place: string, keyFile: string, outcome: ChildOutcome, timeou
   const { end, stdout, stderr } = outcome
   if (end.kind === 'not-started') {
     const code = end.code === 'ENOENT' ? 'not-installed' : end.code === 'ABORTED' ? 'aborted' : 'failed'
-    return { ok: false, code, sentence: `Cannot run SSH to ${place}: ${end.sentence}.`, mayHaveHappened: false }
+    return { ok: false, code, sentence: `Could not start SSH for ${place}: ${end.sentence}.`, mayHaveHappened: false }
   }
   if (outcome.aborted) {
     return { ok: false, code: 'aborted', sentence: `The SSH command on ${place} was cancelled.`, mayHaveHappened: true }
@@ -112,7 +112,7 @@ function prepareKnownHosts(file: string): string | undefined {
     return undefined
   } catch (error) {
     const code = (error as NodeJS.ErrnoException).code ?? 'unknown'
-    return `Cannot create the directory of the known hosts file ${file} (${code}).`
+    return `Cannot create the directory for the known hosts file ${file} (${code}).`
   }
 }
 
@@ -130,7 +130,7 @@ const SSH_ERRORS: readonly (readonly [RegExp, ShellFailureCode, string])[] = [
   [
     /REMOTE HOST IDENTIFICATION HAS CHANGED|Host key verification failed/i,
     'host-key',
-    'presented a different host key. If it was reinstalled, remove its lines from the known hosts file',
+    'presented a different host key. If the node was reinstalled, remove its entries from the known hosts file',
   ],
   [
     /UNPROTECTED PRIVATE KEY|bad permissions/i,
@@ -161,7 +161,7 @@ function connectionFailure(place: string, keyFile: string, words: string): Shell
   // ssh prints nothing at our log level if the server closes the connection during the key exchange or the login.
   const reason =
     words ||
-    'the node closed the connection without giving a reason. Check `journalctl -u ssh` there, and whether fail2ban blocks this machine'
+    'the node closed the connection without giving a reason. Run `journalctl -u ssh` on the node, and check whether fail2ban is blocking the watchdog'
   return { ok: false, code: 'failed', sentence: `SSH to ${place} failed: ${reason}.`, mayHaveHappened: true }
 }
 
@@ -174,5 +174,5 @@ function findKeyProblem(keyFile: string, words: string): string | undefined {
       : `the watchdog's user cannot read the private key ${keyFile}. \`proxmox-watchdog config check\` shows how to fix that`
   }
   const isUnusable = /Load key .*: (?:invalid format|error in libcrypto|incorrect passphrase)/.test(words)
-  return isUnusable ? `${keyFile} is not a private key without a passphrase` : undefined
+  return isUnusable ? `${keyFile} is not a valid private key or is protected by a passphrase` : undefined
 }

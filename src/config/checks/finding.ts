@@ -25,8 +25,8 @@ export function describeUnknownName(
   // Treat a name that differs from a known one only in its number (pve3 when pve1 and pve2 exist) as a missing entry
   // rather than a typo.
   const isNumbered = suggestion?.replaceAll(/\d+/g, '') === name.replaceAll(/\d+/g, '')
-  if (suggestion !== undefined && !isNumbered) return { message: `there is no ${what} called ${name}`, suggestion }
+  if (suggestion !== undefined && !isNumbered) return { message: `there is no ${what} named ${name}`, suggestion }
   const others = [...new Set(known)].slice(0, 10).join(', ')
-  const there = others === '' ? 'there is none yet' : `known: ${others}`
-  return { message: `there is no ${what} called ${name} (${there}); add it under \`${section}\`` }
+  const there = others === '' ? 'none are configured' : `known: ${others}`
+  return { message: `there is no ${what} named ${name} (${there}); add it under \`${section}\`` }
 }

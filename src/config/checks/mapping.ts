@@ -30,7 +30,7 @@ function checkOutletRef(
   const protectedEntry = device.outlets.find((entry) => entry.outlet === ref.outlet && entry.protected)
   if (protectedEntry !== undefined) {
     const who = host.name ?? 'this host'
-    const message = `${who} is mapped to outlet ${ref.outlet} of ${ref.device}, which is protected and never switched automatically; remove \`power\` to only monitor the host`
+    const message = `${who} is mapped to outlet ${ref.outlet} of ${ref.device}, which is protected and never switched automatically; remove \`power\` if the host should only be monitored`
     return [{ path: [...ref.path, 'outlet'], first: [...protectedEntry.path, 'protected'], message }]
   }
   return checkOutletAddressing(ref, host, device, registries)
@@ -52,13 +52,13 @@ function checkOutletAddressing(
   if (declared === undefined) return []
   const { outlet, names, hub } = declared.addressing(device.written)
   if (hub !== undefined && hub.toLowerCase() === host.address?.toLowerCase()) {
-    const message = `${ref.device} is reached through ${hub}, which is this host, so nothing could turn it back on once it is off`
+    const message = `${ref.device} is reached through ${hub}, which is this host, so the host could not be turned back on after a power-off`
     return [{ path: [...ref.path, 'device'], message }]
   }
   const at = [...ref.path, 'outlet']
   if (outlet === 'required' && ref.outlet === '') {
     const example = names?.[0] ?? 0
-    const message = `\`outlet\` is required: ${ref.device} has outlets, such as { device: ${ref.device}, outlet: ${example} }`
+    const message = `\`outlet\` is required: ${ref.device} has outlets; for example, write { device: ${ref.device}, outlet: ${example} }`
     return [{ path: ref.path, message }]
   }
   if (outlet === 'none' && ref.outlet !== '') {
@@ -83,8 +83,8 @@ function findSharedOutlets({ hosts }: ConfigOutline): ConfigFinding[] {
       const what = ref.outlet === '' ? `the device ${ref.device}` : `outlet ${ref.outlet} of ${ref.device}`
       const message =
         first.host === host
-          ? `${what} is given twice for ${host.name ?? 'this host'}`
-          : `${what} already feeds ${first.host.name ?? 'another host'}; turning it off would power off both hosts`
+          ? `${what} is listed twice for ${host.name ?? 'this host'}`
+          : `${what} already powers ${first.host.name ?? 'another host'}; turning it off would power off both hosts`
       return [{ path: ref.outlet === '' ? ref.path : [...ref.path, 'outlet'], first: first.ref.path, message }]
     }),
   )

@@ -27,7 +27,7 @@ export function duplicateNames(sketch: ConfigOutline): ConfigFinding[] {
 
 function findDuplicateNames(entries: readonly NamedEntry[], what: string, field = 'name'): ConfigFinding[] {
   const named = entries.flatMap(({ name, path }) => (name === undefined ? [] : [{ key: name, path }]))
-  return findDuplicateKeys(named, (name) => `there are two ${what}s called ${name}`, field)
+  return findDuplicateKeys(named, (name) => `there are two ${what}s named ${name}`, field)
 }
 
 /**
@@ -85,7 +85,7 @@ export function clustersWithoutHosts({ proxmox, clusters, hosts }: ConfigOutline
   return proxmox.flatMap(({ name, path }): ConfigFinding[] => {
     if (name === undefined || clusters.includes(name)) return []
     const known = [...new Set(clusters)].join(', ')
-    const message = `no host is in a cluster called ${name} (known: ${known}); add \`cluster: ${name}\` to its nodes under \`hosts\``
+    const message = `no host is in a cluster named ${name} (known: ${known}); add \`cluster: ${name}\` to its nodes under \`hosts\``
     return [{ path: [...path, 'cluster'], message }]
   })
 }

@@ -8,7 +8,7 @@ export function upsFindings(parsed: ParsedFile): ConfigFinding[] {
   const fed = ups.hosts.map(({ host }) => host)
   const known = hosts.map(({ name }) => name)
   return [
-    ...findDuplicates(units, 'units', 'name', (name) => `there are two UPSes called ${name}`),
+    ...findDuplicates(units, 'units', 'name', (name) => `there are two UPSes named ${name}`),
     ...findDuplicates(fed, 'hosts', 'host', (name) => `${name} is listed twice`),
     ...ups.hosts.flatMap(({ host, units: own }, index) => [
       ...checkKnownName(host, known, 'host', ['ups', 'hosts', index, 'host']),
@@ -29,12 +29,14 @@ function stageFindings({ ups }: ParsedFile, fed: readonly string[]): ConfigFindi
       const path = ['ups', key, index, 'hosts', at]
       findings.push(...checkKnownName(host, fed, 'UPS-powered host', path))
       const first = seen.get(host)
-      if (first !== undefined) findings.push({ path, message: `${host} is already in stage ${first}`, value: host })
+      if (first !== undefined)
+        findings.push({ path, message: `${host} is already in shutdown stage ${first}`, value: host })
       else seen.set(host, name)
     }
     if (afterMs === undefined) continue
     const path = ['ups', key, index, 'after']
-    if (afterMs < lastMs) findings.push({ path, message: `the stage ${name} would begin before the one above it` })
+    if (afterMs < lastMs)
+      findings.push({ path, message: `shutdown stage ${name} would start before the previous stage` })
     lastMs = afterMs
   }
   return findings

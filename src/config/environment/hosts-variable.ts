@@ -36,14 +36,14 @@ function readEntry(written: string): ListedHost | string {
 
 function parseEntry(entry: string): ListedHost | string {
   const groups = HOST_ENTRY_PATTERN.exec(entry)?.groups
-  if (groups === undefined) return 'NAME=ADDRESS@OUTLET is expected, with commas between the hosts'
+  if (groups === undefined) return 'expected a comma-separated list of NAME=ADDRESS@OUTLET'
   const { name = '', bracketed, bare, outlet } = groups
   if (!entryName().safeParse(name).success) return `${name} is not a valid host name`
   const address = bracketed ?? bare ?? ''
-  if (bracketed === undefined && isIP(address) === 6) return 'an IPv6 address is written in brackets, without a port'
-  if (!isNetworkAddress(address)) return 'a host name or an IP address is expected after =, without scheme and port'
+  if (bracketed === undefined && isIP(address) === 6) return 'an IPv6 address must be in brackets, without a port'
+  if (!isNetworkAddress(address)) return 'expected a hostname or IP address after =, without a scheme or port'
   if (outlet === undefined) return { name, address }
-  if (!/^\d{1,5}$/.test(outlet)) return 'the number of an outlet is expected after @'
+  if (!/^\d{1,5}$/.test(outlet)) return 'expected an outlet number after @'
   return { name, address, outlet: String(Number(outlet)) }
 }
 

@@ -35,7 +35,7 @@ describe('overlayEnvironment', () => {
 
   it('MODE alone does not count as a configuration', () => {
     expect(overlayEnvironment(undefined, { MODE: 'act' }).problems).toMatchObject([
-      { message: expect.stringMatching(/^there is no configuration/) },
+      { message: expect.stringMatching(/^no configuration found/) },
     ])
   })
 

@@ -73,7 +73,7 @@ class EnvironmentOverlay {
     this.root.mode = mode ?? 'act'
     this.#origins.set(['mode'], mode === undefined ? ENVIRONMENT : 'MODE')
     if (given.length === 0) {
-      const message = 'there is no configuration: neither a file nor variables such as HOSTS and KASA_IP'
+      const message = 'no configuration found: create a file, or set variables such as HOSTS and KASA_IP'
       this.#problems.push({ path: '', message })
       return
     }
@@ -84,7 +84,7 @@ class EnvironmentOverlay {
     for (const name of needsStrip ? KASA_VARIABLES : []) if (!given.includes(name)) missing.add(name)
     for (const name of missing) {
       const example = name === 'HOSTS' ? ', such as pve1=192.168.1.105@0' : ''
-      const message = `is not set${example}; without a configuration file it is required together with ${given.join(', ')}`
+      const message = `is not set${example}; without a configuration file, it is required in addition to ${given.join(', ')}`
       this.#addProblem(name, message)
     }
   }
@@ -177,7 +177,7 @@ class EnvironmentOverlay {
     for (const { message, value } of read.problems) this.#addProblem('HOSTS', message, value)
     const replaced = listOf(this.root.hosts).map((host) => entryNameOrDefault(host, '?'))
     if (replaced.length > 0) {
-      const sentence = `HOSTS replaces the hosts of the file (${replaced.join(', ')}) and all their settings.`
+      const sentence = `HOSTS replaces the hosts in the configuration file (${replaced.join(', ')}) and all their settings.`
       this.#warnings.push({ code: 'hosts-replaced', sentence })
     }
     this.root.hosts = read.hosts.map(({ name, address, outlet }) => {
@@ -189,7 +189,7 @@ class EnvironmentOverlay {
     const mapped = read.hosts.find((host) => host.outlet !== undefined)
     const severalReported = this.#problems.some((problem) => problem.path.startsWith('KASA_'))
     if (mapped !== undefined && device === undefined && !this.#hasNoFile && !severalReported) {
-      const message = `${mapped.name} is on outlet ${mapped.outlet}, but the file does not have exactly one kasa device; set KASA_IP or give the hosts in the file`
+      const message = `${mapped.name} is on outlet ${mapped.outlet}, but the file does not have exactly one kasa device; set KASA_IP or list the hosts in the file`
       this.#addProblem('HOSTS', message)
       this.root.hosts = []
     }
@@ -227,7 +227,7 @@ type InvalidValue = { readonly message: string }
 
 function parseWholeNumber(text: string): number | InvalidValue {
   const word = normalizeWord(text)
-  return /^\d{1,9}$/.test(word) ? Number(word) : { message: 'a whole number is expected' }
+  return /^\d{1,9}$/.test(word) ? Number(word) : { message: 'expected a whole number' }
 }
 
 /** Accepts a plain number of seconds or a duration. */
@@ -235,5 +235,5 @@ function parseDurationVariable(text: string): string | InvalidValue {
   const word = normalizeWord(text)
   if (/^\d{1,9}$/.test(word)) return `${word}s`
   if (parseDuration(word) !== undefined) return word
-  return normalizeDuration(word) ?? { message: 'seconds (30) or a duration (30s, 10m) are expected' }
+  return normalizeDuration(word) ?? { message: 'expected a number of seconds (30) or a duration (30s, 10m)' }
 }

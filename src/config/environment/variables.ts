@@ -15,15 +15,15 @@ type Variable = {
 export const VARIABLES = [
   {
     name: 'MODE',
-    sets: '`mode`, only without a file',
+    sets: '`mode` (only if there is no file)',
     meaning: '`dry-run` only reports what would be switched; `act` switches power. Default: `act`.',
     example: 'dry-run',
   },
   {
     name: 'HOSTS',
-    sets: '`hosts`, the whole list',
+    sets: '`hosts` (replaces the whole list)',
     meaning:
-      'The hosts: `NAME=ADDRESS@OUTLET`, with commas between them. Without `@OUTLET` a host is only monitored. IPv6 addresses go in brackets.',
+      'Comma-separated list of hosts, each as `NAME=ADDRESS@OUTLET`. A host without `@OUTLET` is only monitored. IPv6 addresses go in brackets.',
     example: 'pve1=192.168.1.105@0,nas=192.168.30.10',
   },
   {
@@ -44,17 +44,22 @@ export const VARIABLES = [
     meaning: 'Password of the TP-Link account. It is read from the variable at each use and never shown.',
     example: '(secret)',
   },
-  { name: 'CHECK_INTERVAL', sets: '`rounds.interval`', meaning: 'Time between two rounds of probes.', example: '30' },
+  {
+    name: 'CHECK_INTERVAL',
+    sets: '`rounds.interval`',
+    meaning: 'Interval between checks of each host.',
+    example: '30',
+  },
   {
     name: 'FAILURE_THRESHOLD',
     sets: '`rounds.failureThreshold`',
-    meaning: 'Number of consecutive probe rounds without a reply after which a host is considered dead.',
+    meaning: 'Number of consecutive checks without a reply before a host is considered dead.',
     example: '3',
   },
   {
     name: 'BOOT_WAIT_TIME',
     sets: '`recovery.offHold`',
-    meaning: 'How long the power stays off in a power cycle. It is also the default of `recovery.bootGrace`.',
+    meaning: 'How long the power stays off in a power cycle. It is also the default for `recovery.bootGrace`.',
     example: '600',
   },
   {
@@ -63,7 +68,7 @@ export const VARIABLES = [
     meaning: 'Maximum number of power cycles per outage.',
     example: '5',
   },
-  { name: 'METRICS_PORT', sets: '`http.port`', meaning: 'TCP port of the metrics and the HTTP API.', example: '8000' },
+  { name: 'METRICS_PORT', sets: '`http.port`', meaning: 'TCP port for metrics and the HTTP API.', example: '8000' },
 ] as const satisfies readonly Variable[]
 
 export type VariableName = (typeof VARIABLES)[number]['name']

@@ -33,7 +33,7 @@ function issueToProblems(issue: Issue, base: Path, context: IssueContext): Probl
   const path = [...base, ...(issue.path as Path)]
   const probe = suggestProbeEntry(path, context)
   if (probe !== undefined) {
-    const message = 'a probe must be a probe type, or a map from the type to its settings'
+    const message = 'expected a probe type, or a map with the type as its key and the settings as its value'
     return [createProblem(message, probe.path, context, { instead: [probe.line], showShape: false })]
   }
   const host = suggestHostEntry(path, context)
@@ -103,10 +103,15 @@ function closestAlternativeProblems(
     issue.path.length === 0 && (issue.code === 'invalid_type' || (issue.code === 'invalid_value' && !isText))
   const written = forms.find((issues) => !issues.some(isOtherKind))
   if (written !== undefined && value !== null) return written.flatMap((issue) => issueToProblems(issue, path, context))
-  const messages = new Set(forms.flat().map((issue) => issue.message.replace(/ is expected$/, '')))
+  const messages = new Set(forms.flat().map((issue) => describeAlternative(issue.message)))
   messages.delete(NO_MATCHING_FORMAT)
-  const message = messages.size === 0 ? NO_MATCHING_FORMAT : `${[...messages].join(' or ')} is expected`
+  const message = messages.size === 0 ? NO_MATCHING_FORMAT : `expected ${[...messages].join(' or ')}`
   return [createProblem(message, path, context)]
+}
+
+/** Turns a union member's error message into a noun phrase that can be joined with the others. */
+function describeAlternative(message: string): string {
+  return message === SECRET_EXPECTED ? '{ env: NAME } or { file: PATH }' : message.replace(/^expected /, '')
 }
 
 function unknownKeyProblem(key: string, path: Path, context: IssueContext): Problem {
@@ -116,13 +121,13 @@ function unknownKeyProblem(key: string, path: Path, context: IssueContext): Prob
   if (candidates.includes(word)) {
     const instead = mayBeSecret([...path, word]) ? {} : { instead: [`${word}: ${value}`] }
     return problemAt(context.places, [...path, word], {
-      message: 'a colon with a space after it is missing',
+      message: 'expected a colon and a space after the key',
       ...instead,
     })
   }
   const suggestion = suggestKey(key, candidates, valueAt(context.data, path))
   const home = suggestion === undefined ? sectionsWithKey(context.schema(), key) : []
-  const message = inProbes ? `there is no probe kind \`${key}\`` : `\`${key}\` is not a known key`
+  const message = inProbes ? `unknown probe type \`${key}\`` : `\`${key}\` is not a known key`
   const more =
     home.length > 0
       ? `; it belongs under \`${home.join('` or `')}\``
@@ -140,7 +145,7 @@ function unknownVariantProblem(issue: Issue, path: Path, context: IssueContext):
       message: `\`${path.at(-1)}\` is required: ${expectedOneOfMessage(options)}`,
     })
   }
-  const message = `there is no such ${path.at(-1)}: ${expectedOneOfMessage(options)}`
+  const message = `unknown ${path.at(-1)}: ${expectedOneOfMessage(options)}`
   return createProblem(message, path, context, {
     suggestion: typeof given === 'string' ? closestMatch(given, options) : undefined,
   })
@@ -183,7 +188,7 @@ function createProblem(message: string, path: Path, context: IssueContext, detai
   const secret = message === SECRET_EXPECTED || mayBeSecret(path)
   const shown = secret || (typeof value === 'object' && !showShape) ? undefined : formatValueForMessage(value)
   const reference = message === SECRET_EXPECTED ? suggestSecretReference(value) : undefined
-  const prefix = missing ? `\`${path.at(-1)}\` is required: ` : value === null ? 'no value is given: ' : ''
+  const prefix = missing ? `\`${path.at(-1)}\` is required: ` : value === null ? 'the value is empty: ' : ''
   return problemAt(context.places, path, {
     message: prefix + message,
     value: shown,

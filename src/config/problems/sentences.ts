@@ -1,13 +1,13 @@
 import type { z } from 'zod'
 
 const EXPECTED_TYPE_MESSAGES: Readonly<Record<string, string>> = {
-  string: 'text is expected',
-  number: 'a number is expected',
-  int: 'a whole number is expected',
-  boolean: 'true or false is expected',
-  object: 'a map of settings is expected',
-  record: 'a map is expected',
-  array: 'a list is expected',
+  string: 'expected text',
+  number: 'expected a number',
+  int: 'expected a whole number',
+  boolean: 'expected true or false',
+  object: 'expected a map of settings',
+  record: 'expected a map',
+  array: 'expected a list',
 }
 
 /** The fallback message for a value that matches no member of a union. */
@@ -17,14 +17,14 @@ export const NO_MATCHING_FORMAT = 'this value does not match any accepted format
 export function defaultIssueMessage(issue: z.core.$ZodRawIssue): string {
   switch (issue.code) {
     case 'invalid_type':
-      return EXPECTED_TYPE_MESSAGES[issue.expected as string] ?? `${issue.expected} is expected`
+      return EXPECTED_TYPE_MESSAGES[issue.expected as string] ?? `expected ${issue.expected}`
     case 'invalid_value':
       return expectedOneOfMessage(issue.values as readonly unknown[])
     case 'too_small':
     case 'too_big':
       return describeBound(issue.code === 'too_small', issue)
     case 'not_multiple_of':
-      return `a multiple of ${issue.divisor} is expected`
+      return `expected a multiple of ${issue.divisor}`
     case 'invalid_format':
       return 'this value has the wrong format'
     case 'invalid_union':
@@ -37,20 +37,19 @@ export function defaultIssueMessage(issue: z.core.$ZodRawIssue): string {
 }
 
 export function expectedOneOfMessage(values: readonly unknown[]): string {
-  return values.length === 1 ? `${values[0]} is expected` : `one of ${values.join(', ')} is expected`
+  return values.length === 1 ? `expected ${values[0]}` : `expected one of ${values.join(', ')}`
 }
 
 function describeBound(low: boolean, issue: z.core.$ZodRawIssue): string {
   const limit = Number(low ? issue.minimum : issue.maximum)
   if (issue.origin === 'string')
-    return low && limit === 1 ? 'this must not be empty' : `${boundPrefix(low)} ${limit} characters are expected`
-  if (issue.origin === 'array')
-    return `${boundPrefix(low)} ${limit} ${limit === 1 ? 'entry is' : 'entries are'} expected`
+    return low && limit === 1 ? 'must not be empty' : `expected ${boundPrefix(low)} ${limit} characters`
+  if (issue.origin === 'array') return `expected ${boundPrefix(low)} ${limit} ${limit === 1 ? 'entry' : 'entries'}`
   // Do not print JavaScript's maximum safe integer as a limit, since it would not help the user.
-  if (Math.abs(limit) >= Number.MAX_SAFE_INTEGER) return 'a smaller number is expected'
+  if (Math.abs(limit) >= Number.MAX_SAFE_INTEGER) return 'expected a smaller number'
   const exclusive = issue.inclusive === false
-  if (exclusive) return `${low ? 'more' : 'less'} than ${limit} is expected`
-  return `${boundPrefix(low)} ${limit} is expected`
+  if (exclusive) return `expected ${low ? 'more' : 'less'} than ${limit}`
+  return `expected ${boundPrefix(low)} ${limit}`
 }
 
 const boundPrefix = (low: boolean) => (low ? 'at least' : 'at most')

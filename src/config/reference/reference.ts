@@ -32,7 +32,7 @@ const INTRODUCTION = `The configuration is one YAML file. Without \`--config FIL
 - \`proxmox-watchdog config schema\` prints the JSON Schema, which editors use for completion and validation.
 
 A file with an error is rejected as a whole. \`proxmox-watchdog reload\` and \`SIGHUP\` reload the file; if it is invalid, the old
-configuration stays active. \`stateDirectory\`, \`history\`, \`log\`, \`pair\`, the HTTP listener and environment variables need a restart.
+configuration stays active. \`stateDirectory\`, \`history\`, \`log\`, \`pair\`, the HTTP listener and environment variables take effect only after a restart.
 
 **duration**: a number with a unit, such as \`500ms\`, \`30s\`, \`10m\`, \`2h\`, \`90d\` or \`1h30m\`.
 **secret**: \`{ env: NAME }\` or \`{ file: PATH }\`, never the value itself. It is read at each use and never shown.
@@ -60,7 +60,8 @@ function renderKeySections(
     const heading = `${path.length === 1 && ofKind === undefined ? '##' : '###'} ${title}`
     const keys = keyTable(map)
     const earlier = ofKind === undefined ? titles.get(keys) : undefined
-    if (earlier !== undefined) return [heading, `It has the same keys as [${earlier}](#${anchorOf(earlier)}).`]
+    if (earlier !== undefined)
+      return [heading, `This section has the same keys as [${earlier}](#${anchorOf(earlier)}).`]
     titles.set(keys, title)
     const below = Object.entries(map.properties ?? {}).flatMap(([key, one]) =>
       renderKeySections([...path, key], one, titles, ofKind),
@@ -73,7 +74,7 @@ function renderKeySections(
     return section(first, kind, ...description, ...(schema.items ? ['Each entry has these keys:'] : []))
   const { tag, shared, kinds } = splitByKind(forms)
   return [
-    ...section(shared, kind, ...description, `Each entry has these keys, and those of its \`${tag}\`:`),
+    ...section(shared, kind, ...description, `Each entry has these keys, plus the keys specific to its \`${tag}\`:`),
     ...kinds.flatMap(([name, own]) => section(own, name)),
   ]
 }
@@ -95,7 +96,7 @@ function objectSchemasIn(schema: JsonSchema): JsonSchema[] {
 function splitByKind(forms: readonly JsonSchema[]) {
   const { properties = {}, required } = forms[0] ?? {}
   const tag = Object.keys(properties).find((key) => forms.every((form) => form.properties?.[key]?.const !== undefined))
-  if (tag === undefined) throw new Error(`No key tells the alternatives with ${Object.keys(properties)} apart.`)
+  if (tag === undefined) throw new Error(`None of the keys ${Object.keys(properties)} distinguishes the union members.`)
   const isShared = (key: string) => forms.every((form) => isDeepStrictEqual(form.properties?.[key], properties[key]))
   const pick = (form: JsonSchema, shared: boolean) =>
     Object.fromEntries(Object.entries(form.properties ?? {}).filter(([key]) => key !== tag && isShared(key) === shared))
@@ -113,7 +114,7 @@ function probeSections(schema: JsonSchema, registries: Registries): string[] {
   const settings = forms.find((form) => form.properties !== undefined)?.properties ?? {}
   return [
     '## Probes',
-    'In a list of probes, a name such as `icmp` stands for the kind with its defaults; `{ https: { port: 443 } }` gives settings.',
+    'In a list of probes, a type name such as `icmp` uses the default settings. To change them, write a map such as `{ https: { port: 443 } }`.',
     ...Object.keys(registries.probes).flatMap((kind) => {
       const known = settings[kind] ?? {}
       const hasKeys = Object.keys(known.properties ?? {}).length > 0
@@ -125,13 +126,13 @@ function probeSections(schema: JsonSchema, registries: Registries): string[] {
 function environmentSection(): string[] {
   return [
     '## Environment',
-    `These variables are enough without a file; the mode is then \`act\` unless MODE says otherwise, and the strip is called
-\`strip\`. If there is a file, all but \`MODE\` override it. Times are seconds as plain numbers, or durations. A variable that is set
-to nothing counts as not set.`,
+    `These variables can replace the configuration file. The mode then defaults to \`act\`, and the power strip is named
+\`strip\`. If there is a file, every variable except \`MODE\` overrides it. Specify times in seconds or as durations. An empty
+variable is treated as unset.`,
     table(
       ['Variable', 'Sets', 'Example', 'Meaning'],
       VARIABLES.map(({ name, sets, example, meaning }) => [`\`${name}\``, sets, `\`${example}\``, meaning]),
     ),
-    '`STATE_DIRECTORY`, which systemd sets, is the state directory if the file does not name one.',
+    '`STATE_DIRECTORY`, which systemd sets, is used as the state directory if the file does not specify one.',
   ]
 }

@@ -7,7 +7,8 @@ export const noChannelRisk: RiskRule = ({ mode, alerting }) => {
   return [
     {
       code: 'acting-untold',
-      sentence: 'The mode is act, but no channel is configured: nobody is notified when a host is power-cycled.',
+      sentence:
+        'The mode is act, but no notification channel is configured: you will not be notified when a host is power-cycled.',
       remedy: 'Add `channels:` (docs/alerting.md), or stay in `mode: dry-run`.',
     },
   ]
@@ -19,7 +20,7 @@ export const singleChannelRisk: RiskRule = ({ mode, alerting }) => {
   return [
     {
       code: 'one-channel',
-      sentence: `${only.name} is the only channel: if it fails, nobody is notified.`,
+      sentence: `${only.name} is the only notification channel: if it fails, you will get no alerts.`,
       remedy: 'Add a second channel that uses another service, and put both in a chain under `alerts.receivers`.',
     },
   ]
@@ -30,7 +31,7 @@ export const noHeartbeatRisk: RiskRule = ({ mode, alerting }) => {
   return [
     {
       code: 'nobody-outside',
-      sentence: 'No external service monitors the watchdog itself: if its machine fails, no alert is sent.',
+      sentence: 'No external service monitors the watchdog itself: if its machine fails, you will not be alerted.',
       remedy: 'Add `heartbeats:` that go to an external service or to a second watchdog at another site.',
     },
   ]
@@ -48,7 +49,7 @@ export const droppedCriticalAlertsRisk: RiskRule = ({ alerting }): Risk[] => {
     {
       code: 'critical-to-nobody',
       sentence: `Alerts that match ${joinNames(dropping)} are not sent to anyone, even if they are critical.`,
-      remedy: 'Name a receiver, or limit the route with `severity: [info, warning]`.',
+      remedy: 'Add a receiver to the route, or limit the route with `severity: [info, warning]`.',
     },
   ]
 }
@@ -64,7 +65,7 @@ export const unusedChannelRisk: RiskRule = ({ alerting }): Risk[] => {
     {
       code: 'channel-unused',
       sentence: `No receiver sends alerts to ${joinNames(unused)}.`,
-      remedy: 'Add it to a `chain` under `alerts.receivers`, or remove it.',
+      remedy: 'Add each unused channel to a `chain` under `alerts.receivers`, or remove it.',
     },
   ]
 }

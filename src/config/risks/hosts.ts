@@ -13,7 +13,7 @@ export const noHostsRisk: RiskRule = ({ hosts, alerting }) => {
   return [
     {
       code: 'no-hosts',
-      sentence: 'No host is configured: there is nothing to watch.',
+      sentence: 'No hosts are configured, so there is nothing to monitor.',
       remedy: 'Add machines under `hosts`.',
     },
   ]
@@ -37,10 +37,10 @@ export const runsOnProtectedHostRisk: RiskRule = ({ hosts }, { ownAddresses = []
     const looksOwn = own || (short !== undefined && host.name.toLowerCase() === short)
     if (host.levels.length === 0 || (!host.runsHere && !looksOwn)) return []
     const sentence = host.runsHere
-      ? `The watchdog runs on ${host.name}, one of the hosts that it protects. That host is never power-cycled, and if it fails, the others are unprotected.`
+      ? `The watchdog runs on ${host.name}, one of the hosts that it protects. That host will never be power-cycled, and if it fails, the others will be unprotected.`
       : own
-        ? `${host.address} of ${host.name} is an address of this machine: the watchdog runs on a host that it protects. That host is never power-cycled, and if it fails, the others are unprotected.`
-        : `This machine is called ${hostName}, like the host ${host.name}: the watchdog may be running on a host that it protects.`
+        ? `The address of ${host.name} (${host.address}) belongs to this machine, so the watchdog is running on a host that it protects. That host will never be power-cycled, and if it fails, the others will be unprotected.`
+        : `This machine’s hostname (${hostName}) matches the host ${host.name}: the watchdog may be running on a host that it protects.`
     const remedy = host.runsHere
       ? 'Run the watchdog on a separate machine, such as a small single-board computer.'
       : 'Run the watchdog on a separate machine, or set `runsHere: true` for the host.'
@@ -59,9 +59,9 @@ export const unknownHypervisorRisk: RiskRule = ({ hosts, proxmox }, { guest }) =
   return [
     {
       code: 'carrier-unknown',
-      sentence: `The watchdog runs in a ${guest}. If that is on one of the hosts that it power-cycles (${joinHostNames(cycled)}), it could cut its own power, and nothing would turn it back on.`,
+      sentence: `The watchdog runs in a ${guest}. If the ${guest} is on a host that the watchdog can power-cycle (${joinHostNames(cycled)}), it could cut its own power, and nothing would turn it back on.`,
       remedy:
-        'Set `runsHere: true` for the host that it runs on, or configure `proxmox` so that the watchdog can find out.',
+        'Set `runsHere: true` for the host that runs the watchdog, or configure `proxmox` so that the host is detected automatically.',
     },
   ]
 }
@@ -86,7 +86,7 @@ export const weakProbesRisk: RiskRule = ({ hosts }) => {
           {
             code: 'single-probe' as const,
             sentence: `Only one probe checks ${joinHostNames(single)}: a single failed service would look like a dead host and trigger a power cycle.`,
-            remedy: 'Add a second probe of another kind, such as `icmp`.',
+            remedy: 'Add a second probe of a different type, such as `icmp`.',
           },
         ]),
   ]
@@ -125,8 +125,8 @@ function findCaseConflicts(what: string, named: readonly { readonly name: string
     return [
       {
         code: 'names-alike',
-        sentence: `The ${what} ${first} and ${name} differ only in upper and lower case: they are easy to confuse.`,
-        remedy: `If they are the same, remove one; otherwise rename one, such as \`name: ${name}-2\`.`,
+        sentence: `The ${what} ${first} and ${name} differ only in case and are easy to confuse.`,
+        remedy: `If they are the same, remove one; otherwise rename one, for example with \`name: ${name}-2\`.`,
       },
     ]
   })
@@ -140,7 +140,7 @@ export const mistypedAddressRisk: RiskRule = (configuration) =>
     return [
       {
         code: 'address-mistyped',
-        sentence: `${address} of ${name} looks like an IP address with a letter in place of a digit, so it is treated as a host name.`,
+        sentence: `The address of ${name} (${address}) looks like an IP address with a letter in place of a digit, so it is treated as a host name.`,
         remedy: `Write \`address: ${meant}\`.`,
       },
     ]
@@ -158,9 +158,10 @@ export const noReferenceRisk: RiskRule = ({ references, hosts }) => {
   return [
     {
       code: 'no-reference',
-      sentence: 'No reference target is configured: a fault in the watchdog’s own network looks like dead hosts.',
+      sentence:
+        'No reference target is configured: a fault in the watchdog’s own network would make the hosts look dead.',
       remedy:
-        'Add the gateway, and something beyond the switch, under `references`: `- { name: gateway, address: ADDRESS }`.',
+        'Add the gateway and a device beyond the network switch under `references`: `- { name: gateway, address: ADDRESS }`.',
     },
   ]
 }
@@ -172,7 +173,7 @@ export const referenceIsHostRisk: RiskRule = ({ references, hosts }) => {
     return [
       {
         code: 'reference-is-host',
-        sentence: `The reference ${reference.name} is the host ${host.name}: if that host fails, the watchdog will blame its own network.`,
+        sentence: `The reference ${reference.name} is the host ${host.name}: if that host fails, the watchdog will assume that its own network is down.`,
         remedy: 'Choose a reference that is not power-cycled, such as the gateway.',
       },
     ]
@@ -201,7 +202,7 @@ function soleEndpointRisks({ proxmox, hosts }: Configuration): Risk[] {
       .map(({ name }) => ({
         code: 'never-recovered',
         sentence: `${name} is the only API endpoint of cluster ${entry.cluster}. If it hangs, no other node can confirm that, so it will not be power-cycled unless it is the only node.`,
-        remedy: 'Add the other nodes to `endpoints` of the cluster under `proxmox`.',
+        remedy: 'Add the other nodes to the cluster’s `endpoints` under `proxmox`.',
       }))
   })
 }

@@ -31,7 +31,8 @@ export const etcdShutdownRisk: RiskRule = ({ pair, ups }) => {
       code: 'plan-needs-etcd',
       sentence:
         'The power failure plan needs etcd for every step: it cannot continue once a majority of the etcd members is shut down.',
-      remedy: 'Keep a majority of etcd’s members, and one instance, on machines that the plan does not shut down.',
+      remedy:
+        'Run a majority of the etcd members and one watchdog instance on machines that the plan does not shut down.',
     },
   ]
 }

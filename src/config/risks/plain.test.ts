@@ -59,7 +59,7 @@ describe('unencrypted secrets', () => {
     ['IPMI 1.5', fence('fence_ipmilan', 'ip: 10.0.0.9')],
   ])('an unencrypted secret is reported: %s', (_, text, secret = 'abc') => {
     const found = reported(text, secret)
-    expect(found).toEqual([expect.stringMatching(/^secret-in-clear: The secret of .*(?:it|relay) is sent /)])
+    expect(found).toEqual([expect.stringMatching(/^secret-in-clear: The secret for .*(?:it|relay) is sent /)])
     expect(found.join()).not.toContain('abc')
   })
 
@@ -93,7 +93,7 @@ describe('the API', () => {
     const [read, sent, ...more] = reported(`${hosts}http: { listen: 10.0.0.50 }\nhooks: { token: ${SECRET} }`)
     expect([read, sent, more]).toEqual([
       expect.stringContaining('api-open'),
-      expect.stringContaining('secret-in-clear: The secrets of hooks arrive'),
+      expect.stringContaining('secret-in-clear: The secrets for hooks are received'),
       [],
     ])
   })

@@ -21,7 +21,7 @@ export const plaintextSecretRisk: RiskRule = (configuration, surroundings) => {
   })
   return [...devices, ...others].flatMap(({ name, way }): Risk[] => {
     if (way === undefined) return []
-    const sentence = `The secret of ${name} is sent ${way.how}: anyone who can intercept the traffic can read it.`
+    const sentence = `The secret for ${name} is sent ${way.how}: anyone who can intercept the traffic can read it.`
     return [{ code: 'secret-in-clear', sentence, remedy: way.remedy }]
   })
 }
@@ -40,14 +40,14 @@ function plaintextTransportOf(settings: unknown, surroundings: MachineFacts): Pl
   const leaves = (address: unknown) => typeof address === 'string' && !isLocalAddress(address, surroundings)
   if (upsName !== undefined) {
     if (tls !== undefined || !containsSecret(settings) || !leaves(server)) return undefined
-    return { how: 'to upsd without TLS', remedy: 'Give upsd a certificate, and set `tls` for this UPS.' }
+    return { how: 'to upsd without TLS', remedy: 'Configure a certificate in upsd, and set `tls` for this UPS.' }
   }
   const addresses = ADDRESS_KEYS.flatMap((key) => addressesIn(settings[key], surroundings))
   // The signing secret is never transmitted.
   const { signingSecret: _, ...sent } = settings
   if (!containsSecret(sent) || !addresses.some((url) => url.protocol === 'http:' && leaves(url.hostname)))
     return undefined
-  return { how: 'over plain HTTP', remedy: 'Use an address with https, or one on this machine.' }
+  return { how: 'over plain HTTP', remedy: 'Use an https:// URL or a local address.' }
 }
 
 function addressesIn(value: unknown, { revealSecrets = false }: MachineFacts): URL[] {
@@ -93,7 +93,7 @@ export const exposedApiRisk: RiskRule = ({ http, alerting }: Configuration): Ris
   const where = unauthenticatedApiLocation(http)
   if (LOOPBACK.test(http.listen)) {
     if (where === undefined) return []
-    const sentence = `Anyone who can reach ${where} (http.url) can read the hosts, outlets and alerts without a login, unless the proxy there asks for one.`
+    const sentence = `Anyone who can reach ${where} (http.url) can read the hosts, outlets and alerts without a login, unless the proxy at that address requires one.`
     return [
       { code: 'api-open', sentence, remedy: 'Set `http: { read: login }`, and add a user with `users add NAME`.' },
     ]
@@ -107,15 +107,16 @@ export const exposedApiRisk: RiskRule = ({ http, alerting }: Configuration): Ris
   ]
   const read: Risk = {
     code: 'api-open',
-    sentence: `Anyone who can reach port ${http.port} of this machine can read its hosts, outlets and alerts without a login (http.listen is ${http.listen}).`,
+    sentence: `Anyone who can reach port ${http.port} on this machine can read the hosts, outlets and alerts without a login (http.listen is ${http.listen}).`,
     remedy: 'Set `http: { read: login }`, or `http: { listen: 127.0.0.1 }` if only this machine needs access.',
   }
   const open = where === undefined ? [] : [read]
   if (callers.length === 0 || http.tls !== undefined) return open
   const sent: Risk = {
     code: 'secret-in-clear',
-    sentence: `The secrets of ${joinNames(callers)} arrive over plain HTTP: anyone who can intercept the traffic can read them.`,
-    remedy: 'Set `http.tls`, put a TLS proxy in front of it and listen on 127.0.0.1, or use a trusted network.',
+    sentence: `The secrets for ${joinNames(callers)} are received over plain HTTP: anyone who can intercept the traffic can read them.`,
+    remedy:
+      'Set `http.tls`, put a TLS proxy in front of the watchdog and listen on 127.0.0.1, or use a trusted network.',
   }
   return [...open, sent]
 }

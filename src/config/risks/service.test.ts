@@ -43,6 +43,6 @@ it('every named file that the service cannot read is reported, and an SSH key mu
 
 it('an SSH key that does not exist is reported', () => {
   expect(missingFileRisk(configurationWithFiles(), { isMissing: (file) => file === '/etc/w/key' })).toMatchObject([
-    { code: 'file-missing', sentence: 'The configuration names /etc/w/key, which does not exist.' },
+    { code: 'file-missing', sentence: 'The configuration refers to /etc/w/key, which does not exist.' },
   ])
 })

@@ -19,7 +19,7 @@ export const unwritableStateRisk: RiskRule = ({ file, stateDirectory }) => {
   return [
     {
       code: 'state-out-of-reach',
-      sentence: `The state is kept in ${stateDirectory}: that is fine for a trial run, but the service cannot write there and will not start.`,
+      sentence: `The state directory is ${stateDirectory}. That is fine for a trial run, but the service cannot write there and will not start.`,
       remedy: `Remove \`stateDirectory\` before you start the service, which keeps its state in ${DEFAULT_STATE_DIRECTORY}.`,
     },
   ]
@@ -53,7 +53,7 @@ export const missingFileRisk: RiskRule = (configuration, { isMissing }) =>
     .filter((file) => isMissing?.(file))
     .map((file) => ({
       code: 'file-missing',
-      sentence: `The configuration names ${file}, which does not exist.`,
+      sentence: `The configuration refers to ${file}, which does not exist.`,
       remedy: 'Create it, or correct the path.',
     }))
 
@@ -74,7 +74,7 @@ export const ignoredEnvironmentRisk: RiskRule = ({ file }, { environmentTrouble 
     {
       code: 'environment-passed-over',
       sentence: `The service is missing variables from ${trouble.file}: systemd ignores ${trouble.words}.`,
-      remedy: 'Save it again as UTF-8 without a byte order mark.',
+      remedy: 'Save the file as UTF-8 without a byte order mark.',
     },
   ]
 }

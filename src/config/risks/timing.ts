@@ -14,7 +14,7 @@ export const shortDetectionRisk: RiskRule = ({ rounds }) => {
   return [
     {
       code: 'quick-to-cut',
-      sentence: `A host counts as dead after ${durationText(noReplyMs)} with no reply: a network switch can take longer than that to restart.`,
+      sentence: `A host is considered dead after ${durationText(noReplyMs)} with no reply, but a network switch can take longer than that to restart.`,
       remedy: `Raise \`rounds.interval\` or \`rounds.failureThreshold\` so that their product is at least ${durationText(SWITCH_RESTART_MS)}, preferably ${durationText(3 * SWITCH_RESTART_MS)}.`,
     },
   ]
@@ -28,7 +28,8 @@ export const shortBootGraceRisk: RiskRule = ({ hosts }) => {
     {
       code: 'boot-grace-short',
       sentence: `${joinNames(short.map(({ name }) => name))} may be power-cycled again ${durationText(shortestMs)} after being turned on, possibly while still booting.`,
-      remedy: 'Raise `recovery.bootGrace` above the longest boot that you have seen, file system check included.',
+      remedy:
+        'Raise `recovery.bootGrace` above the longest boot time that you have seen, including file system checks.',
     },
   ]
 }
@@ -39,7 +40,7 @@ export const shortPowerOffTimeRisk: RiskRule = ({ hosts }) => {
   return [
     {
       code: 'off-hold-short',
-      sentence: `The power of ${joinNames(short.map(({ name }) => name))} stays off for less than ${durationText(POWER_SUPPLY_DRAIN_MS)}, which may be too short to drain a power supply.`,
+      sentence: `Power to ${joinNames(short.map(({ name }) => name))} stays off for less than ${durationText(POWER_SUPPLY_DRAIN_MS)}, which may be too short to drain a power supply.`,
       remedy: 'Set `recovery.offHold` to `10s` or more.',
     },
   ]
@@ -50,7 +51,7 @@ export const dailyLimitTooLowRisk: RiskRule = ({ recovery }) => {
   return [
     {
       code: 'day-limit-first',
-      sentence: `${recovery.maxCyclesPerOutage} power cycles per outage are allowed, but only ${recovery.maxCyclesPerDay} per day: the daily limit is reached first.`,
+      sentence: `${recovery.maxCyclesPerOutage} power cycles per outage are allowed, but only ${recovery.maxCyclesPerDay} per day: the daily limit will be reached first.`,
       remedy: 'Raise `recovery.maxCyclesPerDay`, or lower `recovery.maxCyclesPerOutage`.',
     },
   ]

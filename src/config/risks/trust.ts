@@ -12,8 +12,8 @@ export const unverifiedTlsRisk: RiskRule = (configuration) => {
     return [
       {
         code: 'tls-unverified',
-        sentence: `The secret of ${name} could be sent to an impostor, because the server’s certificate is not verified.`,
-        remedy: 'Pin its certificate, or configure the CA that signed it.',
+        sentence: `The secret for ${name} could be sent to an impostor, because the server’s certificate is not verified.`,
+        remedy: 'Pin the server’s certificate, or configure the CA that signed it.',
       },
     ]
   })
@@ -39,7 +39,7 @@ export const missingSecretRisk: RiskRule = (configuration, { revealSecrets = fal
         if (!(error instanceof SecretMissing)) throw error
         const sentence = `The ${path} of ${name} is missing: ${error.message}.`
         const line = 'env' in secret.source ? ` as a line \`${secret.source.env}=...\`, without \`export\`` : ''
-        const remedy = `Set it where the watchdog runs, in the unit or its environment file${line}.`
+        const remedy = `Set it on the watchdog’s machine, in the systemd unit or its environment file${line}.`
         return [{ code: 'secret-missing', sentence, remedy }]
       }
     }),
@@ -97,7 +97,7 @@ export const worldWritableConfigRisk: RiskRule = ({ file }, { fileMode }) => {
   return [
     {
       code: 'file-writable',
-      sentence: `Every user on this machine can write to ${file}, and can therefore cut the power of hosts and run programs as the watchdog.`,
+      sentence: `Every user on this machine can write to ${file}, and can therefore cut power to hosts and run programs as the watchdog.`,
       remedy: `chmod o-w ${file}`,
     },
   ]

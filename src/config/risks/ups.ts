@@ -13,7 +13,7 @@ export const upsWithoutHostsRisk: RiskRule = ({ ups, hosts }) => {
     {
       code: 'power-failure-watched',
       sentence: `${joinNames(units)} ${units.length === 1 ? 'is' : 'are'} monitored, but nothing will be shut down in a power failure, because no host is listed under \`ups.hosts\`.`,
-      remedy: `List the hosts that it powers, such as \`hosts: [{ host: ${host}, units: [${units[0]}] }]\` under \`ups\`.`,
+      remedy: `List the UPS-powered hosts under \`ups\`, for example \`hosts: [{ host: ${host}, units: [${units[0]}] }]\`.`,
     },
   ]
 }
@@ -24,8 +24,9 @@ export const noShutdownMethodRisk: RiskRule = ({ ups }) => {
   return [
     {
       code: 'no-way-down',
-      sentence: `On battery there is no way to shut ${joinNames(stuck)} down: ${stuck.length === 1 ? 'it runs' : 'they run'} until the battery is empty.`,
-      remedy: 'Add the API of the cluster under `proxmox`, and `ssh` as a fallback in case the cluster loses quorum.',
+      sentence: `${joinNames(stuck)} cannot be shut down in a power failure and will run until the battery is empty.`,
+      remedy:
+        'Configure the cluster’s API under `proxmox`, and add `ssh` as a fallback in case the cluster loses quorum.',
     },
   ]
 }

@@ -18,7 +18,7 @@ export const matcherSchema = () =>
 
 const matcherListSchema = () => z.array(matcherSchema()).max(64)
 
-const channelNamesSchema = () => z.array(z.string().min(1)).min(1, 'at least one channel is expected').max(64)
+const channelNamesSchema = () => z.array(z.string().min(1)).min(1, 'expected at least one channel').max(64)
 
 export const receiverSchema = section({
   name: entryName().describe('Name of the receiver. Routes refer to it by this name.'),
@@ -32,7 +32,7 @@ export const receiverSchema = section({
         channelNamesSchema(),
       ]),
     )
-    .min(1, 'at least one channel is expected')
+    .min(1, 'expected at least one channel')
     .max(16)
     .describe(
       'Channels in the order in which they are tried: `[phone, mail]`. Channels in a nested list are notified together: `[[chat, phone], mail]`.',
@@ -65,7 +65,7 @@ export const routeSchema = section(
       .array(z.string().min(1))
       .max(64)
       .describe('The receivers to notify. If the list is empty, the alert is recorded but not sent.'),
-    goOn: z.boolean().default(false).describe('Also try the following routes after this one has matched.'),
+    goOn: z.boolean().default(false).describe('Continue matching later routes after this route has matched.'),
   },
   { matchers: 'match', severities: 'severity', goOn: 'continue' },
 )
@@ -74,22 +74,20 @@ const inhibitionSchema = section({
   source: matcherListSchema().min(1).describe('Matchers for the alert that inhibits others while it is firing.'),
   target: matcherListSchema().min(1).describe('Matchers for the alerts that are inhibited.'),
   equal: z
-    .array(
-      z.string().regex(/^[a-zA-Z_]\w*(?:=[a-zA-Z_]\w*)?$/, 'a label, or LABEL_OF_SOURCE=LABEL_OF_TARGET, is expected'),
-    )
-    .min(1, 'at least one label is expected: without one, any such alert would inhibit everything')
+    .array(z.string().regex(/^[a-zA-Z_]\w*(?:=[a-zA-Z_]\w*)?$/, 'expected a label name or SOURCE_LABEL=TARGET_LABEL'))
+    .min(1, 'expected at least one label; otherwise any source alert would inhibit every target alert')
     .describe(
-      'At least one of these labels must have the same value in both alerts. Write `host=node` if the source calls it `host` and the target `node`.',
+      'At least one of these labels must have the same value in both alerts. Write `host=node` to compare the source’s `host` label with the target’s `node` label.',
     ),
 })
 
 const quietHours = section({
   fromMinute: timeOfDay().describe('When quiet hours begin, such as `"22:00"`.'),
-  toMinute: timeOfDay().describe('When quiet hours end. Everything that was held back is then sent as one digest.'),
+  toMinute: timeOfDay().describe('When quiet hours end. All deferred alerts are then sent as one digest.'),
   timeZone: timeZone().optional().describe('Time zone of the quiet hours. Default: this machine’s time zone.'),
 })
   .optional()
-  .describe('Hours in which only critical alerts are sent.')
+  .describe('Hours during which only critical alerts are sent.')
 
 export const alerts = section({
   sender: z
@@ -97,7 +95,7 @@ export const alerts = section({
     .min(1)
     .max(64)
     .optional()
-    .describe('The sender named in messages. Default: the name of this machine.'),
+    .describe('The sender name shown in messages. Default: this machine’s hostname.'),
   receivers: z
     .array(receiverSchema)
     .max(MAX_ENTRIES)
@@ -113,27 +111,27 @@ export const alerts = section({
     .max(MAX_ENTRIES)
     .prefault([])
     .describe(
-      'Rules that mute alerts while another alert is firing. A dead host always inhibits the alerts of its guests and services, except those named `Pve...` while it is silenced.',
+      'Rules that mute alerts while another alert is firing. The alert for a dead host always inhibits alerts about its guests and services. While that alert is silenced, it does not inhibit `Pve...` alerts.',
     ),
   groupWaitMs: duration(0, DAY_MS)
     .prefault('10s')
     .describe('How long to wait for more alerts of the same group, so that they are sent in one message.'),
   groupBy: z
-    .array(z.string().regex(/^[a-zA-Z_]\w*$/, 'the name of a label is expected'))
+    .array(z.string().regex(/^[a-zA-Z_]\w*$/, 'expected a label name'))
     .max(16)
     .prefault(['cluster'])
     .describe('Alerts with the same values for these labels form a group.'),
   remindEveryMs: duration(0, MAX_TIMER_MS)
     .prefault('4h')
-    .describe('A firing alert that nobody has acknowledged is sent again after this time. `0s` disables reminders.'),
+    .describe(
+      'How long to wait before resending a firing alert that has not been acknowledged. `0s` disables reminders.',
+    ),
   expireAfterMs: duration(MINUTE_MS, MAX_TIMER_MS)
     .prefault('3d')
-    .describe(
-      'A message that could not be delivered within this time is no longer retried and is listed by `alerts dead`.',
-    ),
+    .describe('How long to keep retrying an undelivered message. After that, it is listed by `alerts dead`.'),
   quietHours,
   runbookUrl: z
-    .url({ protocol: /^https?$/, error: 'an address with http or https is expected' })
+    .url({ protocol: /^https?$/, error: 'expected an http:// or https:// URL' })
     .optional()
     .describe('URL of your copy of the runbook; the watchdog’s own alerts link to it.'),
   disable: z
@@ -148,11 +146,11 @@ export const alerts = section({
     atMinute: timeOfDay()
       .optional()
       .describe(
-        'The time of day for the test alert, such as `"09:00"`. If it is not set, `every` is counted from the previous test.',
+        'The time of day for the test alert, such as `"09:00"`. If unset, the `every` interval is measured from the previous test.',
       ),
   })
     .prefault({})
-    .describe('Sends a test message through every channel regularly, to find a broken one before it is needed.'),
+    .describe('Periodically sends a test message through every channel, so that broken channels are found early.'),
 })
   .prefault({})
   .describe('Routing, grouping and delivery of alerts.')

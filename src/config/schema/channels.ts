@@ -15,17 +15,17 @@ const commonKeys = () => ({
     .boolean()
     .optional()
     .describe(
-      'Whether the channel works without an Internet connection. An Internet outage is reported through such channels. Default: false, except for `command`.',
+      'Whether the channel works without an Internet connection. These channels are used to report an Internet outage. Default: false, except for `command`.',
     ),
   rate: section(
     {
       burst: z.int().min(1).max(1000).describe('How many messages may be sent at once.'),
-      refillMs: duration(0, HOUR_MS).describe('The time between two messages once the `burst` limit has been reached.'),
+      refillMs: duration(0, HOUR_MS).describe('The interval between messages once the `burst` limit has been reached.'),
     },
     { refillMs: 'every' },
   )
     .optional()
-    .describe('The rate limit of the service. Default: its documented limit.'),
+    .describe('The notification service’s rate limit. Default: the limit that the service documents.'),
 })
 
 /** A parsed channel. For the type `url`, the integration is only known once the secret URL has been read. */
@@ -42,9 +42,9 @@ export function channelSchema(channels: Registries['channels']) {
   })
   const byUrl = z.strictObject({
     ...commonKeys(),
-    type: z.literal(URL_CHANNEL_TYPE).describe('The scheme of the URL selects the integration.'),
+    type: z.literal(URL_CHANNEL_TYPE).describe('The URL scheme selects the integration.'),
     url: secret('token').describe(
-      'The whole channel as one URL, such as `discord://TOKEN@ID`, `ntfy://HOST/TOPIC`, `telegram://TOKEN@telegram?chats=ID`, `gotify://HOST/TOKEN`, `pushover://shoutrrr:TOKEN@USER`, `slack://hook:A-B-C@webhook`, `smtp://USER:PASSWORD@HOST/?from=A&to=B`. The whole URL is a secret, because it contains one.',
+      'The whole channel as one URL, such as `discord://TOKEN@ID`, `ntfy://HOST/TOPIC`, `telegram://TOKEN@telegram?chats=ID`, `gotify://HOST/TOKEN`, `pushover://shoutrrr:TOKEN@USER`, `slack://hook:A-B-C@webhook`, `smtp://USER:PASSWORD@HOST/?from=A&to=B`. The URL contains credentials, so it is treated as a secret.',
     ),
   })
   return z.discriminatedUnion('type', [byUrl, ...variants] as never)

@@ -36,7 +36,7 @@ export function configurationSchema(registries: Registries) {
       .max(MAX_ENTRIES)
       .prefault([])
       .describe(
-        'Targets that respond while the watchdog’s own network is healthy: a gateway, a DNS server. If none responds, no host is power-cycled.',
+        'Targets that respond while the watchdog’s own network is healthy, such as a gateway or DNS server. If none of them responds, no host will be power-cycled.',
       ),
     powerDevices: z
       .array(powerDeviceSchema(registries.drivers))
@@ -65,12 +65,12 @@ export function configurationSchema(registries: Registries) {
       .max(MAX_ENTRIES)
       .prefault([])
       .describe(
-        'External services that receive a regular heartbeat and alert you when it stops. It is sent only while the watchdog is healthy.',
+        'External services that receive a regular heartbeat and alert you when it stops. Heartbeats are sent only while the watchdog is healthy.',
       ),
     deadman: deadmanSchema(registries.probes),
     images,
-    hosts: z.array(host(registries.probes)).max(MAX_ENTRIES).prefault([]).describe('The machines to watch.'),
-  }).describe('Configuration of proxmox-watchdog')
+    hosts: z.array(host(registries.probes)).max(MAX_ENTRIES).prefault([]).describe('The hosts to monitor.'),
+  }).describe('proxmox-watchdog configuration')
 }
 
 export type ParsedFile = z.output<ReturnType<typeof configurationSchema>>

@@ -10,7 +10,7 @@ const MAX_OUTLETS = 256
 export const outletIdSchema = () =>
   z
     .union([
-      z.int('a whole number is expected').min(0, 'outlet numbers cannot be negative').max(100_000),
+      z.int('expected a whole number').min(0, 'outlet numbers cannot be negative').max(100_000),
       z
         .string()
         .regex(/^(?!\s)[^\p{Cc}]{1,128}(?<!\s)$/u, 'expected an outlet name without leading or trailing spaces')

@@ -63,7 +63,7 @@ describe.skipIf(cannotBootProxmox)('upgrading a real Debian over SSH', () => {
         { name: 'good', from: '1', to: '2' },
       ],
       rebootReasons: [],
-      problems: [{ code: 'removals', blocks: 'nothing', sentence: 'The upgrade removes obsolete from pve1.' }],
+      problems: [{ code: 'removals', blocks: 'nothing', sentence: 'The upgrade will remove obsolete from pve1.' }],
     })
     expect(await versions('good')).toBe('1')
     expect(await pve.upgrade()).toMatchObject({
@@ -158,7 +158,7 @@ describe.skipIf(cannotBootProxmox)('upgrading a real Debian over SSH', () => {
     expect(await pve.upgrade()).toMatchObject({
       upgrade: {
         state: 'failed',
-        sentence: expect.stringMatching(/^dpkg could not install broken on pve1\..* The log is /),
+        sentence: expect.stringMatching(/^dpkg could not install broken on pve1\..* See the log at /),
       },
       problems: [{ code: 'half-configured', blocks: 'upgrade', sentence: expect.stringContaining('broken on pve1') }],
     })
@@ -171,7 +171,10 @@ describe.skipIf(cannotBootProxmox)('upgrading a real Debian over SSH', () => {
     await sh('systemd-run -u other dpkg -i /srv/packages/other_1.deb; until [ -e /tmp/other ]; do sleep 0.1; done')
     afterwards('systemctl stop other; dpkg -P other')
     expect(await pve.upgrade({ deadlineMs: 1000 })).toMatchObject({
-      upgrade: { state: 'failed', sentence: expect.stringMatching(/^Another apt or dpkg is running on pve1\./) },
+      upgrade: {
+        state: 'failed',
+        sentence: expect.stringMatching(/^Another apt or dpkg process is running on pve1\./),
+      },
       packagesBusy: true,
     })
   })
@@ -199,7 +202,7 @@ describe.skipIf(cannotBootProxmox)('upgrading a real Debian over SSH', () => {
       expect.stringMatching(/^pve1 has 0 MB free on \/boot and needs 50 MB\./),
     ])
     expect(await pve.upgrade()).toMatchObject({
-      upgrade: { state: 'failed', sentence: expect.stringMatching(/^A disk of pve1 is full\./) },
+      upgrade: { state: 'failed', sentence: expect.stringMatching(/^A disk on pve1 is full\./) },
       problems: [{ code: 'disk-full', blocks: 'upgrade' }],
     })
   })
@@ -219,7 +222,7 @@ describe.skipIf(cannotBootProxmox)('upgrading a real Debian over SSH', () => {
 
   test('a mirror that refuses connections is named', async () => {
     await addSource('http://127.0.0.1:81/debian')
-    expect(await checkFailure()).toMatch(/^The mirror 127.0.0.1:81 is not responding to pve1\./)
+    expect(await checkFailure()).toMatch(/^pve1 cannot reach the mirror 127.0.0.1:81\./)
   })
 
   test('a mirror that hangs ends the check and the upgrade at their deadlines', async () => {
@@ -247,6 +250,8 @@ describe.skipIf(cannotBootProxmox)('upgrading a real Debian over SSH', () => {
   })
 
   test.each(['--help', '../x', 'a b', ''])('the name %j is refused', async (target) => {
-    expect(await pve.act({ do: 'maintenance', target, enable: true })).toContain('is not a valid name')
+    expect(await pve.act({ do: 'maintenance', target, enable: true })).toContain(
+      'is not a valid node, kernel or systemd unit name',
+    )
   })
 })

@@ -79,7 +79,7 @@ export class Connection {
   async exchange(exchange: OutgoingRequest): Promise<RawResponse | ExchangeFailure> {
     if (this.#tls !== undefined && this.#pin === undefined) {
       const loaded = loadPin(this.#tls)
-      if (!loaded.ok) return failure('tls', `cannot be checked: ${loaded.sentence}`, false)
+      if (!loaded.ok) return failure('tls', `could not be verified: ${loaded.sentence}`, false)
       this.#pin = loaded.pin
     }
     const kept = exchange.method === 'GET'
@@ -142,7 +142,7 @@ function newAgent(): Agent {
 
 function failureOf(broken: ExchangeError, limit: BodyLimit, tls: TlsSettings | undefined): ExchangeFailure {
   const { cause, detail, sent, wireBytes } = broken
-  if (cause === 'aborted') return failure('aborted', 'had not replied when the call was cancelled', sent)
+  if (cause === 'aborted') return failure('aborted', 'did not respond before the request was cancelled', sent)
   if (cause === 'invalid')
     return failure('rejected', `was not contacted because the request is not valid HTTP (${detail})`, false)
   if (cause === 'truncated')
@@ -156,8 +156,12 @@ function failureOf(broken: ExchangeError, limit: BodyLimit, tls: TlsSettings | u
     )
   }
   if (SELF_SIGNED_ERRORS.test(detail)) {
-    const advice = 'Proxmox signs its own certificates, so pin its CA or its fingerprint in the tls setting'
-    return failure('tls', `is not trusted: no known authority signed its certificate (${detail}); ${advice}`, false)
+    const advice = 'Proxmox uses self-signed certificates, so pin its CA or fingerprint in the tls setting'
+    return failure(
+      'tls',
+      `is not trusted: its certificate is signed by an unknown authority (${detail}); ${advice}`,
+      false,
+    )
   }
   if (/^(?:ERR_TLS|CERT_|ERR_SSL|EPROTO)/.test(detail)) {
     return failure('tls', `failed the TLS handshake (${detail})`, false)

@@ -159,7 +159,7 @@ describe('certificate verification', () => {
   test('a self-signed certificate is rejected unless it is pinned', async () => {
     const { code, sentence, server } = await failing(() => ({ data: [] }), { tls: 'usual' })
     expect(code).toBe('tls')
-    expect(sentence).toMatch(/pin its CA or its fingerprint/)
+    expect(sentence).toMatch(/pin its CA or fingerprint/)
     expect(server.asked).toEqual([])
   })
 
@@ -187,8 +187,8 @@ describe('failed calls', () => {
     ],
     [403, 'Permission check failed', 'forbidden', /Permission check failed/],
     [400, 'Parameter verification failed.', 'rejected', /Parameter verification failed/],
-    [404, 'Not Found', 'not-supported', /does not support this call/],
-    [501, "Method 'GET /cluster/status' is unknown", 'not-supported', /does not support this call/],
+    [404, 'Not Found', 'not-supported', /does not support this API call/],
+    [501, "Method 'GET /cluster/status' is unknown", 'not-supported', /does not support this API call/],
     [595, 'No route to host', 'peer-unreachable', /No route to host/],
     [596, 'Connection timed out', 'peer-unreachable', /timed out/],
     [500, "cfs-lock 'file-replication_cfg' error: no quorum!", 'no-quorum', /no quorum/],

@@ -204,7 +204,7 @@ export class Endpoint {
 
   #ended(request: ApiRequest, deadline: Deadline, mayHaveArrived: boolean): CallFailure {
     if (!deadline.passed)
-      return this.#callFailure(request, 'aborted', 'had not replied when the call was cancelled', mayHaveArrived)
+      return this.#callFailure(request, 'aborted', 'did not respond before the request was cancelled', mayHaveArrived)
     const sentence = `did not send a complete response within ${durationText(deadline.ms)}`
     return this.#callFailure(request, 'timeout', sentence, mayHaveArrived)
   }

@@ -60,7 +60,7 @@ export class TokenAuthenticator implements Authenticator {
     if (!secret.ok) return secret
     const value = secret.value.startsWith(`${id}=`) ? secret.value.slice(id.length + 1) : secret.value
     if (!/^[\x21-\x7e]+$/.test(value)) {
-      const sentence = 'was not contacted: the secret of the token is empty or contains invalid characters'
+      const sentence = 'was not contacted: the token secret is empty or contains invalid characters'
       return { ok: false, code: 'secret-missing', sentence }
     }
     this.#lastSecret = value
@@ -134,7 +134,7 @@ export class TicketSession implements Authenticator {
       return { ok: false, code: 'unauthorized', sentence }
     }
     if (typeof data.ticket !== 'string' || typeof data.CSRFPreventionToken !== 'string') {
-      return { ok: false, code: 'malformed-answer', sentence: 'returned no ticket for the login' }
+      return { ok: false, code: 'malformed-answer', sentence: 'did not return a login ticket' }
     }
     this.#ticket = {
       value: data.ticket,

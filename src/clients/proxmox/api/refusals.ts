@@ -21,9 +21,9 @@ export function classifyErrorResponse(
   const words = sanitizeText(redact(errorTextOf(answer)))
   if (status === 401) return errorResponse('unauthorized', 'rejected the credentials', words)
   if (status === 403) return parseForbiddenError(words)
-  if (status === 404 || status === 501) return errorResponse('not-supported', 'does not support this call', words)
+  if (status === 404 || status === 501) return errorResponse('not-supported', 'does not support this API call', words)
   // AnyEvent::HTTP uses these codes when pveproxy cannot reach the node or pvedaemon to which it forwards the call.
-  if (status >= 595 && status <= 599) return errorResponse('peer-unreachable', 'could not forward the call', words)
+  if (status >= 595 && status <= 599) return errorResponse('peer-unreachable', 'could not forward the request', words)
   if (status >= 300 && status < 400) {
     return errorResponse(
       'malformed-answer',
@@ -31,7 +31,7 @@ export function classifyErrorResponse(
       '',
     )
   }
-  if (status >= 400 && status < 500) return errorResponse('rejected', `rejected the call (${status})`, words)
+  if (status >= 400 && status < 500) return errorResponse('rejected', `rejected the request (${status})`, words)
   if (status >= 500) return serverError(status, words, method)
   return errorResponse('malformed-answer', `returned status ${status}, which the Proxmox API never uses`, words)
 }
@@ -41,7 +41,7 @@ function parseForbiddenError(words: string): ErrorResponse {
   const [, path, privileges] = /\((\/[^,)]*),\s*([A-Za-z.|, ]+)\)/.exec(words) ?? []
   if (path === undefined || privileges === undefined) return errorResponse('forbidden', 'denied the request', words)
   const needed = privileges.split(/[|,\s]+/).filter((each) => each !== '')
-  return { code: 'forbidden', sentence: `denied the request: it needs ${needed.join(' or ')} on ${path}` }
+  return { code: 'forbidden', sentence: `denied the request, which requires ${needed.join(' or ')} on ${path}` }
 }
 
 function serverError(status: number, words: string, method: 'GET' | 'POST' | 'PUT' | 'DELETE'): ErrorResponse {
@@ -50,7 +50,7 @@ function serverError(status: number, words: string, method: 'GET' | 'POST' | 'PU
   }
   // pmxcfs is read-only without quorum, and a write then fails with nothing more than "permission denied".
   if (method !== 'GET' && /permission denied/i.test(words)) {
-    return errorResponse('no-quorum', 'could not write, probably for lack of quorum', words)
+    return errorResponse('no-quorum', 'could not save the change, probably because it has no quorum', words)
   }
   if (/binary not installed|not (?:fully )?initiali[sz]ed|rados_connect failed - No such file/i.test(words)) {
     return errorResponse('not-supported', 'does not have this feature', words)

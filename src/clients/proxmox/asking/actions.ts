@@ -64,7 +64,7 @@ function checkDisarmSupport(cluster: ClusterClient): ClusterActionOutcome | unde
   const old = Object.values(cluster.views().views).find(({ ha }) => ha?.value.armed === 'unknown')
   if (old === undefined) return undefined
   const has = old.version === undefined ? '' : ` (Proxmox VE ${old.version.value.version})`
-  const sentence = `Disarming HA through the API needs pve-ha-manager 5.1.3 or later, which ${old.node}${has} does not have. It comes with Proxmox VE 9.2, and with the updates of 9.1.`
+  const sentence = `Disarming HA through the API needs pve-ha-manager 5.1.3 or later, which ${old.node}${has} does not have. It is included in Proxmox VE 9.2 and available as an update for 9.1.`
   return failure('not-supported', sentence)
 }
 
@@ -177,7 +177,7 @@ export async function waitForTask(
     const outcome = await cluster.ask('read', node, (endpoint) =>
       endpoint.call({ method: 'GET', path: TASK_PATH, params: { node, upid } }, { section: 'task-status', signal }),
     )
-    if (signal?.aborted === true) return failure('aborted', `The wait for task ${upid} was cancelled.`)
+    if (signal?.aborted === true) return failure('aborted', `Stopped waiting for task ${upid}.`)
     if (outcome.ok) {
       const end = readTaskStatus(upid, outcome.value.data)
       if (end === undefined) return failure('malformed-answer', `The API returned no status for task ${upid}.`)
@@ -190,7 +190,7 @@ export async function waitForTask(
     if (elapsedMs(began, cluster.clock.now()) >= limitMs) {
       return failure(
         'timeout',
-        `The task ${upid} had not ended after ${durationText(limitMs)} and may still be running.${last}`,
+        `The task ${upid} did not finish within ${durationText(limitMs)} and may still be running.${last}`,
       )
     }
     await cluster.clock.sleep(pauseMs, signal)

@@ -47,7 +47,10 @@ export async function fetchJournal(
   if (!outcome.ok) return outcome
   const part = readJournal(outcome.value.text, outcome.value.droppedBytes)
   if (part === undefined)
-    return failure('malformed-answer', `The response to GET ${JOURNAL_PATH} of ${node} is not a journal.`)
+    return failure(
+      'malformed-answer',
+      `The response to GET ${JOURNAL_PATH} on ${node} does not contain journal entries.`,
+    )
   const tooMany = ranged && lastEntries !== undefined && part.lines.length > lastEntries
   const cut = tooMany ? { ...part, lines: part.lines.slice(-Math.max(1, lastEntries)), truncated: true } : part
   return { ok: true, value: cut }
@@ -69,7 +72,7 @@ export async function fetchHistory(
   const place = historyLocationOf(cluster, query.target)
   if (place === undefined) {
     const forms = 'node/NAME, qemu/ID, lxc/ID or storage/NODE/NAME'
-    return failure('not-found', `No node reports ${query.target}. A target has the form ${forms}.`)
+    return failure('not-found', `${query.target} was not found on any node. Specify the target as ${forms}.`)
   }
   const params = { ...place.params, timeframe: query.timeframe, cf: query.cf }
   const outcome = await cluster.ask('read', place.node, (endpoint) =>

@@ -50,6 +50,6 @@ export function toSectionOutcome<T>(answer: ApiResponse, path: string, value: T 
 }
 
 export function unexpectedFormat(at: At, path: string): CallFailure {
-  const sentence = `The response to GET ${path} is not in the format that Proxmox VE 7.4 to 9.2 uses.`
+  const sentence = `The response to GET ${path} is not in the format used by Proxmox VE 7.4 to 9.2.`
   return { ok: false, code: 'malformed-answer', sentence, at, mayHaveArrived: true }
 }

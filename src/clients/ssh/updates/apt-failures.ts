@@ -5,7 +5,7 @@ export function explainAptFailure(node: string, lines: readonly string[]): strin
   const log = lines.join('\n').replaceAll(/(?<=:\/\/)[^/\s]*@/g, '')
   const find = (pattern: RegExp) => pattern.exec(log)?.[1]
   if (/No space left on device|enough free space/.test(log)) {
-    return `A disk of ${node} is full. Find it with 'df -h' and free some space.`
+    return `A disk on ${node} is full. Find it with 'df -h' and free some space.`
   }
   const broken = [...log.matchAll(/^dpkg: error processing (?:package |archive \S*\/(?:\d+-)?)([^\s_]+)/gm)]
   if (broken.length > 0) {
@@ -16,15 +16,17 @@ export function explainAptFailure(node: string, lines: readonly string[]): strin
   if (refusing === 'enterprise.proxmox.com') {
     return `${node} uses a Proxmox enterprise repository without a valid subscription. Add a subscription, or switch to the no-subscription repository under Updates > Repositories.`
   }
-  if (refusing) return `The repository at ${refusing} denies ${node} access. Check its credentials or disable it.`
+  if (refusing)
+    return `The repository at ${refusing} denied access to ${node}. Check the credentials or disable the repository.`
   const name = find(/(?:Could not resolve|failure resolving|happened resolving) '([^':]+)/)
   if (name) return `${node} cannot resolve ${name}. Check its DNS settings and the name in its apt sources.`
   const mirror = find(/^E: Failed to fetch \w+:\/\/([^/\s]+).*(?:Connection failed|timed out|(?:not|to) connect)/m)
-  if (mirror) return `The mirror ${mirror} is not responding to ${node}. Try again later or choose another mirror.`
+  if (mirror) return `${node} cannot reach the mirror ${mirror}. Try again later or choose another mirror.`
   if (/^E: deadline passed/m.test(log)) {
     return `A download on ${node} did not finish in time: a mirror is unresponsive or too slow. Run 'apt-get update' there to find out which one.`
   }
-  if (/^E: Could not get lock/m.test(log)) return `Another apt or dpkg is running on ${node}. Wait for it to finish.`
+  if (/^E: Could not get lock/m.test(log))
+    return `Another apt or dpkg process is running on ${node}. Wait for it to finish.`
   const error = find(/^E: (.{1,300})/m)?.replace(/\.$/, '') ?? 'no reason given'
   return `apt-get failed on ${node}: ${error}. Run 'apt-get update && apt-get -s dist-upgrade' there for details.`
 }
@@ -34,7 +36,7 @@ export function explainUnsafeUpgrade(node: string, report: ScriptReport): string
   const hazards = report.rows('hazard')
   if (hazards.length === 0) return undefined
   if (hazards.some(([kind]) => kind === 'release')) {
-    return `The apt sources of ${node} point to a new major release. Upgrade it by hand with Proxmox's upgrade guide, or correct the sources.`
+    return `The apt sources of ${node} point to a new major release. Follow the Proxmox upgrade guide to upgrade it manually, or correct the sources.`
   }
   const names = listFirstFewNames(hazards.map(([, name = '']) => name))
   return `The upgrade would remove ${names} from ${node}. Check that its Debian and Proxmox repositories are enabled and are for the same release.`

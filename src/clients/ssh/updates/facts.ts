@@ -4,7 +4,7 @@ import { hostProblems, systemdUnitState } from './problems.ts'
 import { listFirstFewNames, type ScriptReport } from './report.ts'
 
 const UPGRADE_STAGE_LABELS = new Map([
-  ['wait', 'Waiting for another apt or dpkg'],
+  ['wait', 'Waiting for another apt or dpkg process'],
   ['repair', 'Finishing an earlier installation'],
   ['refresh', 'Refreshing the package lists'],
   ['download', 'Downloading packages'],
@@ -92,15 +92,15 @@ function parseUpgradeStatus(node: string, report: ScriptReport): UpgradeUnit {
     }
     case 'done': {
       const files = report.all('changed-file')
-      const sentence = `The upgrade brought a new version of ${listFirstFewNames(files)}, which you had modified on ${node}. The version not in use is saved as .dpkg-dist (the package's) or .dpkg-old (yours).`
+      const sentence = `The upgrade includes a new version of ${listFirstFewNames(files)}, which you had modified on ${node}. The version not in use is saved as .dpkg-dist (the package's version) or .dpkg-old (your version).`
       return files.length === 0 ? { state } : { state, sentence }
     }
     case 'failed': {
-      const log = report.has('log-file') ? ` The log is ${report.one('log-file')}.` : ''
+      const log = report.has('log-file') ? ` See the log at ${report.one('log-file')}.` : ''
       return { state, sentence: explainUnsafeUpgrade(node, report) ?? explainAptFailure(node, report.all('log')) + log }
     }
     default: {
-      const sentence = `The upgrade on ${node} was interrupted: the host restarted or the unit was stopped. Run 'dpkg --configure -a' there.`
+      const sentence = `The upgrade on ${node} was interrupted: the host restarted or the systemd unit was stopped. Run 'dpkg --configure -a' there.`
       return { state: 'failed', sentence }
     }
   }

@@ -127,7 +127,7 @@ function buildScript(words: readonly string[]): string {
 function invalidNameFailure(names: readonly string[]): ShellFailure | undefined {
   const bad = names.find((name) => !SAFE_NAME_PATTERN.test(name))
   if (bad === undefined) return undefined
-  const sentence = `${JSON.stringify(bad)} is not a valid name for a node, a kernel or a unit.`
+  const sentence = `${JSON.stringify(bad)} is not a valid node, kernel or systemd unit name.`
   return { ok: false, code: 'refused', sentence, mayHaveHappened: false }
 }
 

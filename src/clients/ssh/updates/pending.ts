@@ -45,7 +45,11 @@ function packageRemovalProblems(node: string, report: ScriptReport): HostProblem
   const names = [...report.rows('Remv'), ...report.rows('Purg')].map(([name = '']) => name)
   if (names.length === 0) return []
   return [
-    { code: 'removals', blocks: 'nothing', sentence: `The upgrade removes ${listFirstFewNames(names)} from ${node}.` },
+    {
+      code: 'removals',
+      blocks: 'nothing',
+      sentence: `The upgrade will remove ${listFirstFewNames(names)} from ${node}.`,
+    },
   ]
 }
 

@@ -46,7 +46,7 @@ const HOST_PROBLEM_RULES: readonly HostProblemRule[] = [
     blocks: 'upgrade',
     explain: (node, report) =>
       report.has('unfinished') &&
-      `The installation of ${listFirstFewNames(report.all('unfinished'))} on ${node} is unfinished. Run 'dpkg --configure -a' there and fix what it reports.`,
+      `The installation of ${listFirstFewNames(report.all('unfinished'))} on ${node} is incomplete. Run 'dpkg --configure -a' there and fix what it reports.`,
   },
   {
     code: 'unattended-upgrades',
@@ -114,11 +114,11 @@ function explainNetworking(node: string, report: ScriptReport): string | false {
     const isReplaced = ['systemd-networkd', 'NetworkManager'].some((name) => systemdUnitState(report, name).enabled)
     return (
       (systemdUnitState(report, 'networking').active || !isReplaced) &&
-      `${node} would start without a network: networking.service is not enabled. Run 'systemctl enable networking' there.`
+      `${node} would boot without networking: networking.service is not enabled. Run 'systemctl enable networking' there.`
     )
   }
   if (report.has('no-interfaces')) {
-    return `${node} would start without a network: /etc/network/interfaces is missing or defines no interface. Restore it.`
+    return `${node} would boot without networking: /etc/network/interfaces is missing or defines no interface. Restore it.`
   }
   return (
     report.all('exists').includes('/etc/network/interfaces.new') &&
