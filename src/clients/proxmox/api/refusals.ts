@@ -41,7 +41,7 @@ function parseForbiddenError(words: string): ErrorResponse {
   const [, path, privileges] = /\((\/[^,)]*),\s*([A-Za-z.|, ]+)\)/.exec(words) ?? []
   if (path === undefined || privileges === undefined) return errorResponse('forbidden', 'denied the request', words)
   const needed = privileges.split(/[|,\s]+/).filter((each) => each !== '')
-  return { code: 'forbidden', sentence: `denied the request, which requires ${needed.join(' or ')} on ${path}` }
+  return { code: 'forbidden', sentence: `denied the request: this API call needs ${needed.join(' or ')} on ${path}` }
 }
 
 function serverError(status: number, words: string, method: 'GET' | 'POST' | 'PUT' | 'DELETE'): ErrorResponse {
