@@ -3231,7 +3231,7 @@ paths:
                             finished: { $ref: "#/components/schemas/Past" }
                             waits: { description: why this shutdown stage is deferred until the final stage, type: string }
                           required: [ name, committed ]
-                        description: the stages of the shutdown plan
+                        description: the stages of the power failure plan
                       hosts:
                         type: array
                         items:
@@ -3297,7 +3297,7 @@ paths:
                               finished: { $ref: "#/components/schemas/Past" }
                               waits: { description: why this shutdown stage is deferred until the final stage, type: string }
                             required: [ name, committed ]
-                          description: the stages of the shutdown plan
+                          description: the stages of the power failure plan
                         hosts:
                           type: array
                           items:
@@ -3366,7 +3366,7 @@ paths:
       tags: [ ups ]
       operationId: rehearseUps
       description: |-
-        Checks access to every UPS, API, shell and power device that the shutdown plan needs, without changing anything.
+        Checks access to every UPS, API, shell and power device that the power failure plan needs, without changing anything.
 
         On the HTTP port, the caller must have the operator role.
       security:

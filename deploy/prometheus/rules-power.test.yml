@@ -214,7 +214,7 @@ tests:
         exp_alerts:
           - exp_labels: { severity: warning, instance: home }
             exp_annotations:
-              summary: 'The shutdown plan cannot be carried out as configured'
+              summary: 'The power failure plan cannot be carried out as configured'
               description: >-
                 The plan would not work in a power failure. Run `proxmox-watchdog ups plan` to see why.
               runbook_url: docs/runbook.md#powerplanimpossible

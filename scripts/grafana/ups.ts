@@ -60,7 +60,7 @@ export const upsDashboard = buildDashboard({
           queries: [queryByUps('proxmox_watchdog_ups_budget_margin_seconds')],
           unit: 's',
           decimals: 0,
-          nothing: 'no shutdown planned',
+          nothing: 'no power failure planned',
           steps: ['red', [0, 'green']],
           runbook: ['UpsBudgetTooSmall'],
         }),
@@ -112,7 +112,7 @@ export const upsDashboard = buildDashboard({
           runbook: ['PowerFailure'],
         }),
         timelinePanel('Hosts', HALF_WIDTH, {
-          about: 'Each host’s progress through the shutdown plan.',
+          about: 'Each host’s progress through the power failure plan.',
           queries: [{ expr: hostStepState.expr, legend: '{{host}}' }],
           states: hostStepState.states,
           runbook: ['PowerFailureHost', 'PowerHostNotBack'],

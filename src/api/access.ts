@@ -65,7 +65,7 @@ export const HTTP_ACCESS_RULES: Readonly<Record<SocketRoute, HttpAccessRule>> = 
   testChannels: { needs: 'operator', asks: 'a test message' },
   drill: { needs: 'operator', asks: 'a drill' },
   lookAtUps: { needs: 'operator', asks: 'a status update from every UPS' },
-  rehearseUps: { needs: 'operator', asks: 'a rehearsal of the shutdown plan' },
+  rehearseUps: { needs: 'operator', asks: 'a rehearsal of the power failure plan' },
   upsCommand: { needs: 'operator', asks: 'a UPS command' },
   upsSet: { needs: 'operator', asks: 'a change to a UPS variable' },
   upsForce: { needs: 'operator', asks: 'a forced shutdown' },

@@ -92,7 +92,7 @@ export type OverviewSections = {
   /** The running power failure plan, or null. `next` describes the stage that is due first. */
   readonly powerFailure: { readonly next?: TimedSentence } | null
   /**
-   * The UPS status, or null if no UPS is configured. `plan` describes each stage of the shutdown plan in one sentence.
+   * The UPS status, or null if no UPS is configured. `plan` describes each stage of the power failure plan in one sentence.
    */
   readonly ups: { readonly units: readonly UpsUnitRow[]; readonly plan: readonly string[] } | null
   /** The state of host updates, or null if they are not configured. `hosts` lists the hosts that can be updated. */
@@ -449,7 +449,7 @@ export type Action =
     })
   | (NodeName & { readonly order: 'arm' })
   | { readonly order: 'rehearse' }
-  /** Starts the shutdown plan of this UPS now. */
+  /** Starts the power failure plan of this UPS now. */
   | { readonly order: 'force-shutdown'; readonly ups: string }
 
 export type Preview = {

@@ -33,7 +33,7 @@ const powerOutageSchema = z.object({
   ended: isoTimestampSchema.optional(),
   stage: z.enum(['on-battery', 'returning', 'over']).describe('the overall state of the power failure'),
   dryRun: z.boolean(),
-  stages: z.array(shutdownStageSchema).describe('the stages of the shutdown plan'),
+  stages: z.array(shutdownStageSchema).describe('the stages of the power failure plan'),
   hosts: z.array(z.object({ host: z.string(), step: z.string(), since: pastTimeSchema, error: z.string().optional() })),
   guests: z.array(z.object({ guest: z.string(), name: z.string(), node: z.string(), step: z.string() })),
   clusters: z.array(z.object({ cluster: z.string(), ha: z.string(), ceph: z.string() })),
@@ -91,7 +91,7 @@ export const UPS_ROUTES = {
     method: 'POST',
     path: '/api/v1/ups/rehearse',
     on: 'socket',
-    says: 'Checks access to every UPS, API, shell and power device that the shutdown plan needs, without changing anything.',
+    says: 'Checks access to every UPS, API, shell and power device that the power failure plan needs, without changing anything.',
     answer: z.object({ parts: z.array(rehearsalResultSchema) }),
   },
   upsCommands: {

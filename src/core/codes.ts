@@ -35,7 +35,7 @@ export const GUARDS = {
   'switched-off-by-operator': 'The outlet was turned off outside the watchdog.',
   maintenance: 'The host is in maintenance.',
   updating: 'The host is being updated.',
-  'ups-on-battery': 'The cluster is on battery, so the shutdown plan is in control of the hosts.',
+  'ups-on-battery': 'The cluster is on battery, so the power failure plan is in control of the hosts.',
   'ups-unknown': 'The UPS status is unknown.',
   paused: 'An operator has paused recovery.',
   'order-stale': 'The power-off request is too old: the situation may have changed since it was made.',
@@ -221,7 +221,7 @@ export const EVENT_CODES = {
   'ups-off': ['warning', 'A UPS reports that its output is off.'],
   'ups-alarm': ['warning', 'A UPS reports an alarm.'],
   'ups-test-failed': ['warning', 'A UPS did not pass its last self-test.'],
-  'power-outage-begun': ['critical', 'Mains power has failed, and the shutdown plan is running.'],
+  'power-outage-begun': ['critical', 'Mains power has failed, and the power failure plan is running.'],
   'power-outage-urgent': [
     'critical',
     'The battery will not last: all remaining hosts and guests are being shut down now.',
@@ -239,7 +239,7 @@ export const EVENT_CODES = {
   'power-stage-postponed': ['warning', 'An operator has postponed a shutdown stage.'],
   'power-postponement-ended': [
     'warning',
-    'The shutdown plan is no longer postponed, and its stages will run at their configured times.',
+    'The power failure plan is no longer postponed, and its stages will run at their configured times.',
   ],
   'power-stage-finished': ['info', 'A shutdown stage has finished.'],
   'power-ha-quiet': [
@@ -259,7 +259,7 @@ export const EVENT_CODES = {
   'power-guest-stopped': ['info', 'A guest was shut down because of a power failure.'],
   'power-guest-held-up': [
     'warning',
-    'A guest cannot be shut down or started right now. The shutdown plan is continuing with the other guests.',
+    'A guest cannot be shut down or started right now. The power failure plan is continuing with the other guests.',
   ],
   'power-guest-left': ['warning', 'A guest did not stop in time. Its node will be shut down anyway.'],
   'power-node-shutting-down': ['warning', 'A node is being shut down because of a power failure.'],

@@ -203,7 +203,7 @@ export class Engine {
     if (incoming.length > 0) this.#parts.onIncoming?.(incoming, outcome.ok)
     if (outcome.ok && before) return
     if (outcome.ok) this.#recordStoreHealth(true, 'The state database is writable again.')
-    else this.#recordStoreHealth(false, `Cannot write to the state database (${outcome.code}): ${outcome.sentence}`)
+    else this.#recordStoreHealth(false, outcome.sentence)
   }
 
   #runEffect(effect: Effect, committed: boolean): void {

@@ -24,7 +24,11 @@ test.each([
       'ZFS pool tank on pve1 has errors. ZFS has recorded read, write or checksum errors on /dev/sda1. zpool status reports: 2 data errors.',
     ],
   ],
-  [thinPools, thinPoolsReading, [expect.stringContaining('thin pool pve/data on pve1 is 86 % full')]],
+  [
+    thinPools,
+    thinPoolsReading,
+    [expect.stringContaining('Thin pool pve/data on pve1 has used 86 % of its metadata space')],
+  ],
   [
     diskHealth,
     disksReading,

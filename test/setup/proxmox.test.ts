@@ -131,7 +131,7 @@ describe('connecting a cluster', () => {
       ['searches the network', ENTER],
       ['Address of the device', ENTER],
       ['User name for upsd', ENTER],
-      ['Use this shutdown plan', ENTER],
+      ['Use this power failure plan', ENTER],
     ])
     expect(exit).toBe('ok')
     const { hosts, primary } = site.written().ups

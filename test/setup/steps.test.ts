@@ -183,7 +183,7 @@ describe('setup ups', () => {
     const { exit, output } = await site.setup('ups', {}, [
       ...unit('wrong'),
       ...unit(LAB_UPSD_USER.password),
-      ['Use this shutdown plan', false],
+      ['Use this power failure plan', false],
       ['Which hosts', ENTER],
       ['shut down last', 'pve2'],
       ['Time on battery', '2m, 10m'],

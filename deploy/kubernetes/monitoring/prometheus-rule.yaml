@@ -802,6 +802,6 @@ spec:
           labels:
             severity: warning
           annotations:
-            summary: The shutdown plan cannot be carried out as configured
+            summary: The power failure plan cannot be carried out as configured
             description: The plan would not work in a power failure. Run `proxmox-watchdog ups plan` to see why.
             runbook_url: docs/runbook.md#powerplanimpossible

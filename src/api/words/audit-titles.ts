@@ -20,7 +20,7 @@ const TITLES: Readonly<Record<AuditCode, string>> = {
   'next-loss-fences': 'One more failure would reset the remaining nodes',
   'next-loss-costs-quorum': 'One more failure would cause a loss of quorum',
   'votes-missing': 'Quorum votes are missing',
-  'ups-phase-fences': 'The shutdown plan would cause running nodes to reset',
+  'ups-phase-fences': 'The power failure plan would cause running nodes to reset',
   'not-seen': 'The cluster could not be queried',
   'runs-on-cluster': 'The watchdog runs on the cluster that it monitors',
   'power-device-on-cluster': 'A power device depends on the cluster',

@@ -20,7 +20,7 @@ export function loadConfiguration({ file, text, env }: LoadOptions): LoadResult 
   const located = locateFile(file, env, existsSync)
   if (located.how === 'none') {
     if (definedVariableNames(env).length > 0) return load({ env }, REGISTRIES)
-    const message = `there is no configuration: neither ${DEFAULT_CONFIG_FILES.join(' nor ')} exists; run \`proxmox-watchdog setup\` to create one, or pass its path with --config`
+    const message = `no configuration found: neither ${DEFAULT_CONFIG_FILES.join(' nor ')} exists; run \`proxmox-watchdog setup\` to create one, or pass its path with --config`
     return { ok: false, problems: [{ path: '', message }] }
   }
   addServiceEnvironment(located.file, env)

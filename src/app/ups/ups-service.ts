@@ -195,7 +195,7 @@ export class UpsService {
 }
 
 /**
- * Returns the kinds of cluster data to poll during a power failure. Ceph is included so that the shutdown plan sees a
+ * Returns the kinds of cluster data to poll during a power failure. Ceph is included so that the power failure plan sees a
  * `noout` flag that an operator has just set. Otherwise the plan would assume that it had set the flag itself, and
  * would clear it later. Once the plan has shut a node down, Ceph is skipped because it may respond slowly.
  */

@@ -34,7 +34,7 @@ async function proposePlan(session: Session, unit: string): Promise<boolean> {
   const last = hasOwnStages(session.draft) ? undefined : likelyLastHost(session)
   if (last !== undefined) setLastHost(session.draft, last)
   showStages(session)
-  const isAccepted = await session.dialogue.confirm('Use this shutdown plan?', true, { unattended: true })
+  const isAccepted = await session.dialogue.confirm('Use this power failure plan?', true, { unattended: true })
   if (!isAccepted) undo()
   return isAccepted
 }

@@ -11,7 +11,7 @@ export type TestOptions = { readonly deep?: boolean; readonly stop?: boolean; re
 /** The UPS driver can be slow to confirm a command. */
 const TIMEOUT_MS = 40_000
 const DEEP_TEST_WARNING =
-  'A deep test drains the battery until it is low. Some UPSes report the test as a power failure, which would trigger the shutdown plan. Reduce the load first if you can.'
+  'A deep test drains the battery until it is low. Some UPSes report the test as a power failure, which would start shutting down the cluster. Reduce the load first if you can.'
 
 /** Implements `ups test`, which starts or stops a battery test with a command that the UPS supports. */
 export async function testBattery(cli: Cli, ups: string | undefined, options: TestOptions): Promise<Exit> {

@@ -252,7 +252,7 @@ describe('endpoint identity', () => {
     await until(each, () => Object.keys(each.watch.views().unreached).length === 1)
     expect(Object.values(each.watch.views().unreached)[0]).toMatchObject({
       code: 'wrong-cluster',
-      sentence: expect.stringMatching(/is pve2 and not pve3/),
+      sentence: expect.stringMatching(/configured as pve3 but identifies itself as pve2/),
     })
   })
 })

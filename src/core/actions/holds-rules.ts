@@ -204,11 +204,12 @@ export const hostPowerFailureRule: HoldRule<'ups-on-battery'> = {
   when: 'A power failure is in progress. This no longer applies once mains power is restored and the host is back up.',
   check(state, { host = '' }, now) {
     if (!isPowerFailure(state, now)) return undefined
-    if (anyOnBattery(state, now)) return 'The cluster is on battery, so the shutdown plan is in control of the hosts.'
+    if (anyOnBattery(state, now))
+      return 'The cluster is on battery, so the power failure plan is in control of the hosts.'
     const outage = activePowerOutage(state)
     const progress = outage?.hosts[host]
     if (outage?.phase === 'returning' && (progress === undefined || isIdle(progress))) return undefined
-    return 'The shutdown plan is still running and will restart the hosts in order.'
+    return 'The power failure plan is still running and will restart the hosts in order.'
   },
 }
 
@@ -236,7 +237,7 @@ export const upsUnknownRule: HoldRule<'ups-unknown'> = {
 
 export const haMustStayDisarmedRule: HoldRule = {
   code: 'power-failure',
-  when: 'The shutdown plan may cause the cluster to lose quorum, or is still starting the nodes.',
+  when: 'The power failure plan may cause the cluster to lose quorum, or is still starting the nodes.',
   check: (state, { cluster = '' }) =>
     planNeedsHaDisarmed(state, cluster) ? 'HA will stay disarmed until the power failure is over.' : undefined,
 }

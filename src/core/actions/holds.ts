@@ -117,7 +117,7 @@ export const HOLDS = {
     'dry-run': [dryRunConfiguredRule],
   },
   'power-failure': {
-    what: 'Carry out a step of the shutdown plan',
+    what: 'Carry out a step of the power failure plan',
     ...OPERATOR_HOLDS,
     store: [storeUnavailableRule()],
     'dry-run': [dryRunAtOutageStartRule],

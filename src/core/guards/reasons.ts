@@ -36,7 +36,7 @@ export const BLOCKED_BECAUSE: Readonly<Record<GuardCode, string>> = {
   'dry-run': 'the watchdog is in dry-run mode',
   'power-device-unreachable': 'its power device is not responding',
   'store-unavailable': 'the watchdog cannot write its state',
-  'evidence-missing': 'one of its probes is not working',
+  'evidence-missing': 'there are not enough recent probe results to be sure that it is down',
   wedged: 'recovery is disabled for hosts whose kernel still responds',
   'not-leader': 'this instance is not the confirmed leader',
   'former-leader': 'a former leader may still be switching its outlet',

@@ -12,7 +12,7 @@ export function handlePostponeRequest(draft: Draft, order: Extract<OperatorReque
   const outage = activePowerOutage(state)
   if (ups === undefined || outage?.phase !== 'on-battery') {
     const sentence = anyOnBattery(state, now)
-      ? 'The UPS has only just gone on battery, and the shutdown plan has not started yet. Try again in a moment.'
+      ? 'The UPS has only just gone on battery, and the power failure plan has not started yet. Try again in a moment.'
       : 'No UPS is on battery, so there is nothing to postpone.'
     return refuseOperatorRequest(draft, order, 'no-power-failure', sentence)
   }

@@ -110,7 +110,7 @@ const cyclingRequests = cachedPerCollection((operations: State['intents']) => {
 })
 
 export function describeRequest(request: PowerRequest): string {
-  if (request.purpose === 'ups' && request.goal === 'hands-off') return `The shutdown plan for ${request.target}`
+  if (request.purpose === 'ups' && request.goal === 'hands-off') return `The power failure plan for ${request.target}`
   const handsOff = request.purpose === 'operator' ? 'pause' : request.purpose
   const what = request.goal === 'hands-off' ? handsOff : OPERATION_NAMES[request.goal]
   const on = request.target === '*' ? 'all hosts' : request.target

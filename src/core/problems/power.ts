@@ -55,7 +55,7 @@ export function powerCause(site: Site): Cause | undefined {
   // After a forced shutdown, the plan runs even if the UPS is on mains power.
   const isStopping = hostsIn(outage, 'stopping-guests', 'shutting-down').length > 0
   const onBattery = isStopping ? 'Power failure: hosts are being shut down' : common.title
-  const title = batteries.length === 0 ? 'The shutdown plan is running' : onBattery
+  const title = batteries.length === 0 ? 'The power failure plan is running' : onBattery
   return { ...common, ...reach, planned: false, severity: 'critical', title, ...shutdown(site, outage) }
 }
 

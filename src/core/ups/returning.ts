@@ -96,7 +96,7 @@ function beginRestore(edit: OutageEditor): void {
 function handleRepeatedMainsFailure(edit: OutageEditor): void {
   edit.report(
     'power-relapsed',
-    'Mains failed again before everything was back. The shutdown plan is starting over for everything that is running.',
+    'Mains failed again before everything was back. The power failure plan is starting over for everything that is running.',
   )
   edit.set({
     phase: 'on-battery',

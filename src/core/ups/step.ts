@@ -50,7 +50,7 @@ function abandonOutage(draft: Draft): void {
   const left = missing.length === 0 ? '' : ` Check ${list(missing)}.`
   draft.report(
     'power-outage-over',
-    `The shutdown plan has stopped because no UPS is configured any more. Manually start anything that was shut down.${left}`,
+    `The power failure plan has stopped because no UPS is configured any more. Manually start anything that was shut down.${left}`,
     { severity: 'critical' },
   )
 }

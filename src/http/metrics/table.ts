@@ -131,7 +131,7 @@ const UPS_METRICS = {
   },
   proxmox_watchdog_power_failure_stage_begun: {
     type: 'gauge',
-    help: 'Whether this stage of the shutdown plan has started during the current power failure.',
+    help: 'Whether this shutdown stage has started during the current power failure.',
     labels: ['stage'],
   },
   proxmox_watchdog_power_failure_host_step: {

@@ -66,7 +66,7 @@ export function actionLabels(action: Action): readonly [verb: string, title: str
     case 'abort-update':
       return ['Abort update', 'Abort the update']
     case 'rehearse':
-      return ['Rehearse', 'Rehearse the shutdown plan']
+      return ['Rehearse', 'Rehearse the power failure plan']
     case 'postpone':
       return ['Postpone', 'Postpone the next shutdown stage']
     case 'force-shutdown':

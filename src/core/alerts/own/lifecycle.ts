@@ -238,13 +238,13 @@ function describeWhyAlertEnded(
   if (host !== undefined) return `${subject} is now ${outOfServiceReason(context.state, host)}.`
   if (name === 'KasaOutletHighPower') return `Outlet ${subject} no longer has a power limit.`
   if (alert.about === 'outlet') return `Outlet ${subject} no longer belongs to a configured host.`
-  if (name === 'PowerPlanImpossible') return 'The shutdown plan is no longer configured.'
+  if (name === 'PowerPlanImpossible') return 'The power failure plan is no longer configured.'
   return `${targetDisplayName(subject)} is no longer configured.`
 }
 
 const OUT_OF_SERVICE_REASONS = {
   operator: 'switched off on request',
-  ups: 'controlled by the shutdown plan',
+  ups: 'controlled by the power failure plan',
   maintenance: 'in maintenance',
   update: 'being updated',
 } as const

@@ -159,7 +159,7 @@ const EXAMPLES: readonly Example[] = [
       read(rig, { runtimeMs: 30 * MINUTE })
       return show(rig)
     },
-    over: 'UPS rack now has enough runtime for the shutdown plan.',
+    over: 'UPS rack now has enough runtime for the power failure plan.',
   },
   {
     name: 'PowerPlanImpossible',
@@ -167,7 +167,7 @@ const EXAMPLES: readonly Example[] = [
     begin: (rig) => show(rig, { lacks }),
     why: 'home: guests cannot be shut down before their node (the API token lacks VM.PowerMgmt on /vms).',
     end: (rig) => show(rig, { lacks: [] }),
-    over: 'The shutdown plan can be carried out again.',
+    over: 'The power failure plan can be carried out again.',
   },
   {
     name: 'PowerNodeNotOff',

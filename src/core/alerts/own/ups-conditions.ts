@@ -111,15 +111,15 @@ export const upsConditions: Record<PowerAlertName, Condition> = {
     }),
     summary: (_context, ups) => `The battery of UPS ${ups} would not last through a shutdown`,
     why: ({ state }, ups) => runtimeShortfallOf(state, ups) ?? '',
-    end: (_context, ups) => `UPS ${ups} now has enough runtime for the shutdown plan.`,
+    end: (_context, ups) => `UPS ${ups} now has enough runtime for the power failure plan.`,
   },
   PowerPlanImpossible: {
     isTouched: powerSitesChanged,
     judge: ({ state }) =>
       state.policy.ups === undefined ? 'ended' : seriousPlanRisks(state).length > 0 ? 'holds' : 'over',
-    summary: () => 'The shutdown plan cannot be carried out as configured',
+    summary: () => 'The power failure plan cannot be carried out as configured',
     why: ({ state }) => seriousPlanRisks(state).join(' '),
-    end: () => 'The shutdown plan can be carried out again.',
+    end: () => 'The power failure plan can be carried out again.',
   },
   PowerNodeNotOff: {
     isTouched: outagesChanged,
@@ -127,9 +127,9 @@ export const upsConditions: Record<PowerAlertName, Condition> = {
     summary: (_context, host) => `${host} did not shut down in time`,
     why: (context, host) =>
       lastEventMessage(context, 'power-node-not-off', host) ??
-      `The watchdog will keep retrying while the battery lasts, and the rest of the shutdown plan will continue.`,
+      `The watchdog will keep retrying while the battery lasts, and the rest of the power failure plan will continue.`,
     end: (context, host) =>
-      lastEventMessage(context, 'power-node-off', host) ?? `The shutdown plan is no longer waiting for ${host}.`,
+      lastEventMessage(context, 'power-node-off', host) ?? `The power failure plan is no longer waiting for ${host}.`,
   },
   PowerReturnStuck: {
     isTouched: outagesChanged,

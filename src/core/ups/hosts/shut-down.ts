@@ -308,7 +308,7 @@ function recordShutdownOverdue(edit: OutageEditor, host: HostProgress, from: At)
   const way = host.fed.shutdownBy.length === 0 ? ' No shutdown method is configured for it.' : why
   edit.report(
     'power-node-not-off',
-    `${host.host} has still not powered off ${durationText(elapsedMs(from, edit.now))} after the shutdown command. The shutdown plan will continue, and the command will be retried while the battery lasts.${way}`,
+    `${host.host} has still not powered off ${durationText(elapsedMs(from, edit.now))} after the shutdown command. The power failure plan will continue, and the command will be retried while the battery lasts.${way}`,
     { host: host.host },
   )
 }
