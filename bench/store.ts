@@ -55,7 +55,7 @@ function createStoreCommitter(directory: string): {
       const value: PowerOperation = { ...operation, id: key }
       const host = { host: 'pve1', cycleTimes: [] }
       const changes = [
-        { collection: 'intents', key, value },
+        { collection: 'operations', key, value },
         { collection: 'hosts', key: 'pve1', value: host },
       ] as const
       put(changes, [sampleEvent('A power cycle of pve1 is planned; nothing has been switched yet.')])

@@ -7,6 +7,7 @@ import { createLog } from '../../src/app/log.ts'
 import { startDaemon } from '../../src/app/start.ts'
 import { SystemClock } from '../../src/app/system-clock.ts'
 import { analyzeRebootFiles } from '../../src/cli/journal/judge.ts'
+import { toStoredBreadcrumb } from '../../src/core/state/stored-names.ts'
 import { breadcrumb } from '../../src/store/samples.ts'
 import type { BenchModule } from '../row.ts'
 import { measureGrowth, type PreparedRun } from './measure.ts'
@@ -30,8 +31,8 @@ function prepareStartup(count: number): PreparedRun {
   const directory = mkdtempSync(join(tmpdir(), 'bench-growth-'))
   mkdirSync(join(directory, 'breadcrumbs'))
   for (let index = 0; index < count; index += 1) {
-    const left = breadcrumb({ intent: `plan-${index}`, device: 'strip', outlet: `${index}` })
-    writeFileSync(join(directory, 'breadcrumbs', `i-plan-${index}.0.json`), JSON.stringify(left))
+    const left = breadcrumb({ operation: `plan-${index}`, device: 'strip', outlet: `${index}` })
+    writeFileSync(join(directory, 'breadcrumbs', `i-plan-${index}.0.json`), JSON.stringify(toStoredBreadcrumb(left)))
   }
   const text = [
     `stateDirectory: ${directory}`,
@@ -43,7 +44,7 @@ function prepareStartup(count: number): PreparedRun {
     async run() {
       const started = await startDaemon({ load, clock: new SystemClock(), log: createLog('silent'), onFatal: () => {} })
       if (!started.ok) throw new Error(`the watchdog does not start: ${JSON.stringify(started)}`)
-      while (Object.keys(started.daemon.state().intents).length === 0) await sleep(10)
+      while (Object.keys(started.daemon.state().operations).length === 0) await sleep(10)
       await started.stop(AbortSignal.abort())
     },
     close: () => rmSync(directory, { recursive: true, force: true }),

@@ -6,7 +6,7 @@ import { renderPlan } from '../../src/cli/render/plan.ts'
 import { renderStatus } from '../../src/cli/render/status.ts'
 import { painter } from '../../src/cli/text/paint.ts'
 import { previewNextDecision } from '../../src/core/plan/plan.ts'
-import { situationOf } from '../../src/core/plan/situation.ts'
+import { toExportedSituation } from '../../src/core/plan/situation.ts'
 import { createMetrics } from '../../src/http/metrics/metrics.ts'
 import { statusOf } from '../../src/http/views/status.ts'
 import { openStore } from '../../src/store/open.ts'
@@ -90,7 +90,7 @@ const BENCHMARKS: readonly (Omit<ScalingBenchmark, 'of' | 'usual'> & { readonly 
     name: 'plan FILE, all dead',
     prepare: async (size, index) => {
       const site = await siteWithAllHostsDown(size, index)
-      const text = JSON.stringify(situationOf(site.state, site.now()))
+      const text = JSON.stringify(toExportedSituation(site.state, site.now()))
       return { run: () => renderPlanFromJson(text) }
     },
   },

@@ -1,6 +1,7 @@
 import { z } from 'zod'
 import { SITUATION_FORMAT, SITUATION_VERSION, type Situation } from '../core/plan/situation.ts'
-import { mapDurable } from '../core/state/types.ts'
+import { fromStoredState, toStoredCollection } from '../core/state/stored-names.ts'
+import { DURABLE_COLLECTION_NAMES } from '../core/state/types.ts'
 import type { UpsPolicy } from '../core/state/ups-policy.ts'
 
 const timestampSchema = z.looseObject({ wallMs: z.number(), bootId: z.string(), monoMs: z.number() })
@@ -65,7 +66,7 @@ const situationSchema = z.looseObject({
       references: z.array(z.looseObject({})),
       devices: z.array(z.looseObject({ name: z.string(), outlets: z.array(z.looseObject({})) })),
     }),
-    ...mapDurable(() => tableRowsSchema),
+    ...Object.fromEntries(DURABLE_COLLECTION_NAMES.map((name) => [toStoredCollection(name), tableRowsSchema])),
     hostsNow: tableRowsSchema,
     devicesNow: tableRowsSchema,
     roundNow: z.looseObject({
@@ -90,7 +91,10 @@ export function parseSituation(
   | { readonly ok: true; readonly situation: Situation }
   | { readonly ok: false; readonly sentences: readonly string[] } {
   const parsed = situationSchema.safeParse(json)
-  if (parsed.success) return { ok: true, situation: parsed.data as unknown as Situation }
+  if (parsed.success) {
+    const situation = { ...parsed.data, state: fromStoredState(parsed.data.state) }
+    return { ok: true, situation: situation as unknown as Situation }
+  }
   const sentences = parsed.error.issues
     .slice(0, 10)
     .map(({ path, message }) => `${path.join('.') || 'top level'}: ${message}`)

@@ -1,6 +1,7 @@
 import { mkdirSync, writeFileSync } from 'node:fs'
 import { join } from 'node:path'
 import { afterEach, beforeEach, expect, test } from 'vitest'
+import { toStoredBreadcrumb } from '../core/state/stored-names.ts'
 import type { Input, State } from '../core/state/types.ts'
 import type { Clock } from '../ports/clock.ts'
 import { openBreadcrumbFolder } from '../store/breadcrumbs.ts'
@@ -17,8 +18,8 @@ afterEach(() => removeDirectory(directory))
 /** Writes breadcrumbs directly, without the fsync that real ones use. */
 function leave(count: number, part: (index: number) => object): void {
   for (let index = 0; index < count; index++) {
-    const left = breadcrumb({ intent: `cycle-${index}`, outlet: `${index}`, ...part(index) })
-    writeFileSync(join(directory, 'breadcrumbs', `i-cycle-${index}.x.json`), JSON.stringify(left))
+    const left = breadcrumb({ operation: `cycle-${index}`, outlet: `${index}`, ...part(index) })
+    writeFileSync(join(directory, 'breadcrumbs', `i-cycle-${index}.x.json`), JSON.stringify(toStoredBreadcrumb(left)))
   }
 }
 
@@ -28,7 +29,7 @@ type Found = Extract<Input, { kind: 'marks-found' }>
 function opened({ payable = () => true }: { payable?: (outlet: string) => boolean } = {}) {
   const operations: Record<string, object> = {}
   const devices = [{ name: 'strip', outlets: [{ outlet: '7' }, { outlet: '3' }] }]
-  const state = { policy: { devices }, intents: operations } as unknown as State
+  const state = { policy: { devices }, operations } as unknown as State
   const events: Found[] = []
   const notes: string[] = []
   let sleeps = 0
@@ -44,8 +45,8 @@ function opened({ payable = () => true }: { payable?: (outlet: string) => boolea
     note: (_code, sentence) => notes.push(sentence),
     feed(input) {
       events.push(input as Found)
-      for (const { intent: operation, outlet } of (input as Found).breadcrumbs) {
-        if (!payable(outlet)) operations[operation] = { claim: { id: `breadcrumb:${operation}` } }
+      for (const { operation, outlet } of (input as Found).breadcrumbs) {
+        if (!payable(outlet)) operations[operation] = { request: { id: `breadcrumb:${operation}` } }
       }
       highest = Math.max(highest, Object.keys(operations).length)
     },

@@ -143,9 +143,8 @@ export class BreadcrumbRecovery {
   }
 
   #inFlightCount(): number {
-    return Object.values(this.#parts.state().intents).filter(({ claim: request }) =>
-      request.id.startsWith('breadcrumb:'),
-    ).length
+    return Object.values(this.#parts.state().operations).filter(({ request }) => request.id.startsWith('breadcrumb:'))
+      .length
   }
 
   #reportUnrecoverable(unreadable: readonly string[], orphans: readonly string[]): void {

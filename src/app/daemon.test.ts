@@ -148,7 +148,7 @@ test('hundreds of breadcrumbs are all processed while monitoring continues', asy
   const folder = join(directory, 'breadcrumbs')
   mkdirSync(folder)
   for (let index = 0; index < 120; index++) {
-    const left = breadcrumb({ intent: `cycle-${index}`, device: 'strip', outlet: '0', offAtWallMs: index })
+    const left = breadcrumb({ operation: `cycle-${index}`, device: 'strip', outlet: '0', offAtWallMs: index })
     writeFileSync(join(folder, `i-cycle-${index}.x.json`), JSON.stringify(left))
   }
   const strip = new PromptStrip()
@@ -156,7 +156,7 @@ test('hundreds of breadcrumbs are all processed while monitoring continues', asy
   const daemon = daemonOn(strip, {}, directory)
   expect(strip.on).toBe(false)
   await expect.poll(() => breadcrumbs.names(), { timeout: 120_000 }).toEqual([])
-  await expect.poll(() => Object.keys(daemon.state().intents), { timeout: 120_000 }).toEqual([])
+  await expect.poll(() => Object.keys(daemon.state().operations), { timeout: 120_000 }).toEqual([])
   expect(strip.on).toBe(true)
-  expect(daemon.state().outlets['strip/0']?.personOffSince).toBeUndefined()
+  expect(daemon.state().outlets['strip/0']?.manuallyOffSince).toBeUndefined()
 })

@@ -2,7 +2,7 @@ import type { Configuration } from '../config/configuration.ts'
 import type { AuditFinding } from '../core/audit/types.ts'
 import type { EventCode } from '../core/codes.ts'
 import type { ImageCheck } from '../core/images/types.ts'
-import { situationOf } from '../core/plan/situation.ts'
+import { toExportedSituation } from '../core/plan/situation.ts'
 import { type ProtectionGap, protectionGaps } from '../core/protection.ts'
 import { explainHost } from '../core/recovery/explain.ts'
 import type { Result } from '../core/result.ts'
@@ -493,7 +493,7 @@ export class RunningDaemon implements Daemon {
   }
 
   exportState(): unknown {
-    return situationOf(this.#engine.state, this.now())
+    return toExportedSituation(this.#engine.state, this.now())
   }
 
   subscribe(listener: (event: Event) => void): () => void {
@@ -520,7 +520,7 @@ export class RunningDaemon implements Daemon {
    */
   async #replaceIdleDevices(): Promise<void> {
     const used = new Set(
-      Object.values(this.#engine.state.intents).flatMap(({ legs }) => legs.map(({ ref }) => ref.device)),
+      Object.values(this.#engine.state.operations).flatMap(({ outlets }) => outlets.map(({ ref }) => ref.device)),
     )
     const idle = this.#pendingDevices.filter(({ name }) => !used.has(name))
     this.#pendingDevices = this.#pendingDevices.filter(({ name }) => used.has(name))

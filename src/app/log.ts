@@ -32,8 +32,10 @@ export function createLog(level: string, stream: NodeJS.WriteStream = process.st
 
 /** Writes an event to the log at the level of its severity. */
 export function logEvent(log: Log, event: Event): void {
-  const { severity, at, sentence, ...about } = event
-  log[LOG_LEVEL_BY_SEVERITY[severity]](about, sentence)
+  const { severity, at, sentence, operation, ...about } = event
+  // Users' log queries rely on the released name of this field.
+  const fields = operation === undefined ? about : { ...about, intent: operation }
+  log[LOG_LEVEL_BY_SEVERITY[severity]](fields, sentence)
 }
 
 function prettyStream(stream: NodeJS.WriteStream, colour: boolean): DestinationStream {

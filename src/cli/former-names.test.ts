@@ -22,10 +22,10 @@ beforeAll(async () => {
   const powerOutages = { live: outageOf({}), past: { ...outageOf({}), phase: 'over' as const } }
   daemon.current = { ...onBattery(powerCyclingState()), powerOutages }
   daemon.alerting = alertingWithProblems()
-  daemon.answer = () => ({ ok: true, code: 'cycling', sentence: 'Started.', intent: 'plan-9' })
-  daemon.report('cycle-done', 'An earlier power cycle.', { intent: 'plan-1' })
-  daemon.report('cycle-begun', 'This power cycle.', { intent: 'plan-9' })
-  const row = { goal: 'disarmed', forGood: true, by: 'cli:anna', since: NOON, note: '' }
+  daemon.answer = () => ({ ok: true, code: 'cycling', sentence: 'Started.', operation: 'plan-9' })
+  daemon.report('cycle-done', 'An earlier power cycle.', { operation: 'plan-1' })
+  daemon.report('cycle-begun', 'This power cycle.', { operation: 'plan-9' })
+  const row = { goal: 'disarmed', permanent: true, by: 'cli:anna', since: NOON, note: '' }
   const work = { row, working: false, steps: [] }
   const status = { ...work, cluster: 'home', armed: 'disarmed', facts: { node: 'pve1' }, findings: [] }
   daemon.watchdogs = { work: () => work, status: async () => status } as never

@@ -33,14 +33,14 @@ describe('uninstall-check without a watchdog', () => {
   })
 
   it('uninstall-check finds an interrupted power cycle in the stored state', async () => {
-    leave([{ collection: 'intents', key: 'plan-9', value: powerCyclingState().intents['plan-9'] }])
+    leave([{ collection: 'operations', key: 'plan-9', value: powerCyclingState().operations['plan-9'] }])
     const { code, out } = await check()
     expect(code).toBe(1)
     expect(out).toContain('The power cycle of pve2 was interrupted at outlet strip/1')
   })
 
   it('uninstall-check finds a stored request that keeps an outlet off', async () => {
-    const offOnPurpose = { claim: 'c', target: 'pve1', by: 'cli:anna', at: NOON }
+    const offOnPurpose = { request: 'c', target: 'pve1', by: 'cli:anna', at: NOON }
     leave([{ collection: 'outlets', key: 'strip/0', value: { key: 'strip/0', offOnPurpose } }])
     expect(await check()).toMatchObject({
       code: 1,
@@ -49,7 +49,7 @@ describe('uninstall-check without a watchdog', () => {
   })
 
   it('uninstall-check finds a breadcrumb even if the state is lost', async () => {
-    const mark = { intent: 'plan-9', target: 'pve2', device: 'strip', outlet: '1', reason: 'dead', holdMs: 600_000 }
+    const mark = { operation: 'plan-9', target: 'pve2', device: 'strip', outlet: '1', reason: 'dead', holdMs: 600_000 }
     const put = openBreadcrumbFolder(directory).put({
       ...mark,
       offAtWallMs: NOON.wallMs,

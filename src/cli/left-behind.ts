@@ -60,8 +60,8 @@ export function leftoversFromDirectory(directory: string): Leftovers {
 }
 
 function leftoversFromSnapshot(snapshot: Snapshot): string[] {
-  const operations = Object.values(snapshot.intents).flatMap(({ target, kind, legs }) =>
-    legs
+  const operations = Object.values(snapshot.operations).flatMap(({ target, kind, outlets }) =>
+    outlets
       .filter((leg) => (leg.offCommittedAt !== undefined && leg.step !== 'on') || leg.timerArmed === 'yes')
       .map(
         ({ ref }) =>

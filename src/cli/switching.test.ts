@@ -11,7 +11,7 @@ const running: CommandLine[] = []
 beforeEach(async () => {
   daemon = new FakeDaemon(healthySiteState())
   daemon.report('watchdog-started', 'long ago')
-  daemon.report('cycle-done', 'An earlier cycle.', { host: 'pve2', intent: 'plan-1' })
+  daemon.report('cycle-done', 'An earlier cycle.', { host: 'pve2', operation: 'plan-1' })
   served = await startTestServer(daemon)
 })
 afterEach(async () => {
@@ -28,7 +28,7 @@ function start(...args: string[]): CommandLine {
   return line
 }
 
-const about = { host: 'pve2', intent: 'plan-9' }
+const about = { host: 'pve2', operation: 'plan-9' }
 
 describe('switching outlets manually', () => {
   it('an outlets command announces the action, sends the request and prints each step', async () => {
@@ -78,7 +78,7 @@ describe('switching outlets manually', () => {
     daemon.answer = () => {
       daemon.report('cycle-planned', 'Planned.', about)
       daemon.report(end, 'The end.', about)
-      return { ok: true, code: 'cycling', sentence: 'It begins.', intent: 'plan-9' }
+      return { ok: true, code: 'cycling', sentence: 'It begins.', operation: 'plan-9' }
     }
     expect(await start('outlets', 'cycle', 'strip/1', '--yes').ended).toMatchObject({ code })
     expect(daemon.orders).toMatchObject([{ target: 'strip/1' }])

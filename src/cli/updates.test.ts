@@ -42,7 +42,12 @@ test('updates plan lists each host and guest, and fails if anything blocks the u
   expect(await updates('plan')).toEqual(
     says('ok', /^An update of 3 hosts.*pve2 \(updated first\).*gpu.*reboot pve2.*pve1: /s),
   )
-  expect(JSON.parse((await updates('plan', '--json')).text)).toEqual(daemon.night.plan())
+  const plan = daemon.night.plan()
+  const hosts = plan.hosts.map((host) => ({
+    ...host,
+    guests: host.guests.map(({ handling, ...guest }) => ({ ...guest, way: handling })),
+  }))
+  expect(JSON.parse((await updates('plan', '--json')).text)).toEqual({ ...plan, hosts })
   daemon.night.alerts = ['Disk\u001b[2JFull']
   const against = await updates('plan', '--only', 'pve3', '--packages')
   expect(against).toEqual(says('no', /^1 problem is blocking.*Disk.* -> /s))

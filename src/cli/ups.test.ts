@@ -5,13 +5,13 @@ import { run } from '../../test/faces/command-line.ts'
 import { startTestServer, type TestServer } from '../../test/faces/serving.ts'
 import { healthySiteState } from '../../test/faces/situation.ts'
 import { PowerNight } from '../../test/sim/power/power-night.ts'
-import { situationOf } from '../core/plan/situation.ts'
+import { toExportedSituation } from '../core/plan/situation.ts'
 
 let served: TestServer
 beforeAll(async () => {
   served = await startTestServer()
   const { daemon } = served
-  Object.assign(daemon, { exportState: () => situationOf(daemon.current, daemon.clock) })
+  Object.assign(daemon, { exportState: () => toExportedSituation(daemon.current, daemon.clock) })
 })
 afterAll(() => served.close())
 afterEach(() => {
@@ -159,7 +159,7 @@ test('ups plan shows routine steps only in its JSON', async () => {
 test('ups plan can read the situation from a file', async () => {
   shown(0, true)
   const file = join(served.directory, 'night.json')
-  writeFileSync(file, JSON.stringify(situationOf(served.daemon.current, served.daemon.clock)))
+  writeFileSync(file, JSON.stringify(toExportedSituation(served.daemon.current, served.daemon.clock)))
   expect((await command('ups', 'plan', file)).out).toContain('If mains failed now')
   // A variadic option consumes all following arguments.
   expect((await command('ups', 'plan', '--ups', 'rack', file)).out).toContain('If mains failed now')

@@ -37,7 +37,7 @@ export function decide(state: State, input: Input, now: At, stepUpdates?: Decisi
     recover(draft)
     arbitratePowerRequests(draft)
   }
-  advanceOperations(draft, state.intents)
+  advanceOperations(draft, state.operations)
   updateBuiltInAlerts(draft, state, input)
   return draft.decision()
 }

@@ -18,7 +18,7 @@ const HOSTLESS: Policy = {
 }
 
 const breadcrumb = (part: Partial<FoundBreadcrumb>): FoundBreadcrumb => ({
-  intent: 'plan-41',
+  operation: 'plan-41',
   target: 'pve1',
   device: 'strip',
   outlet: '1',
@@ -38,18 +38,18 @@ function started(...breadcrumbs: readonly FoundBreadcrumb[]): State {
 
 test('a device timer that may be running is disarmed before the breadcrumb is removed', () => {
   const state = started(breadcrumb({}))
-  const operation = state.intents['plan-41']
-  expect(operation?.legs[0]?.timerArmed).toBe('yes')
+  const operation = state.operations['plan-41']
+  expect(operation?.outlets[0]?.timerArmed).toBe('yes')
 })
 
 test('the ID of a breadcrumb is not reused for another power operation', () => {
   const breadcrumbs = [
     breadcrumb({}),
-    breadcrumb({ intent: 'plan-1000', device: 'gone' }),
-    breadcrumb({ intent: 'odd', outlet: '2' }),
+    breadcrumb({ operation: 'plan-1000', device: 'gone' }),
+    breadcrumb({ operation: 'odd', outlet: '2' }),
   ]
   const state = started(...breadcrumbs)
-  expect(Object.keys(state.intents).sort()).toEqual(['odd', 'plan-41'])
+  expect(Object.keys(state.operations).sort()).toEqual(['odd', 'plan-41'])
   expect(state.meta.meta?.nextId).toBeGreaterThan(1000)
 })
 
@@ -60,14 +60,14 @@ test('an outlet that was found off before its breadcrumb was read is still turne
   expect(begun.roundNow.now?.marksUnread).toBe(true)
   const person = (monoMs: number): State => ({
     ...begun,
-    outlets: { 'strip/1': { key: 'strip/1', lastState: 'off', personOffSince: at(monoMs) } },
+    outlets: { 'strip/1': { key: 'strip/1', lastState: 'off', manuallyOffSince: at(monoMs) } },
   })
   const found: Input = { kind: 'marks-found', breadcrumbs: [breadcrumb({})] }
   const paid = step(person(5_000), found, 10_000)
   expect(paid.roundNow.now?.marksUnread).toBe(false)
-  expect(Object.keys(paid.intents)).toEqual(['plan-41'])
-  expect(paid.outlets['strip/1']?.personOffSince).toBeUndefined()
+  expect(Object.keys(paid.operations)).toEqual(['plan-41'])
+  expect(paid.outlets['strip/1']?.manuallyOffSince).toBeUndefined()
   // An outlet that a person turned off before this process started was already known to the process that left the
   // breadcrumb.
-  expect(step(person(-5_000), found, 10_000).intents).toEqual({})
+  expect(step(person(-5_000), found, 10_000).operations).toEqual({})
 })

@@ -23,7 +23,7 @@ export function resumeAfterRestart(draft: Draft, { breadcrumbs, storeLost, unrea
   const { epoch } = metaOf(draft.state)
   draft.putMeta({ epoch: epoch + 1, ...(storeLost === undefined ? {} : { forcedDryRun: storeLost }) })
   recordMachineBoot(draft)
-  const open = Object.values(draft.state.intents)
+  const open = Object.values(draft.state.operations)
   draft.report(
     'watchdog-started',
     `The watchdog started (${draft.state.policy.mode}), ${describeUnfinishedWork(draft.state, open)}.`,
@@ -58,9 +58,9 @@ export function handleLateBreadcrumbs(draft: Draft, breadcrumbs: readonly FoundB
   const { startedAt, marksUnread } = roundOf(draft.state)
   for (const ref of breadcrumbs) {
     const record = draft.state.outlets[outletKey(ref)]
-    const since = record?.personOffSince
+    const since = record?.manuallyOffSince
     if (record === undefined || since === undefined || elapsedMs(startedAt, since) < 0) continue
-    draft.put('outlets', record.key, { ...record, personOffSince: undefined })
+    draft.put('outlets', record.key, { ...record, manuallyOffSince: undefined })
   }
   if (marksUnread === true) draft.putRound({ marksUnread: false })
   processBreadcrumbs(draft, breadcrumbs)
@@ -85,13 +85,13 @@ function describeUnfinishedWork(state: State, open: readonly PowerOperation[]): 
  * probe results.
  */
 function resumeOperation(draft: Draft, operation: PowerOperation): void {
-  if (operation.barrier === 'checking') {
-    draft.put('intents', operation.id, undefined)
+  if (operation.phase === 'checking') {
+    draft.put('operations', operation.id, undefined)
     // A request to cycle does not survive a restart, because the situation may have changed.
-    if (operation.kind === 'cycle') endRequest(draft, operation.claim.id)
+    if (operation.kind === 'cycle') endRequest(draft, operation.request.id)
     return
   }
-  const legs = operation.legs.map((leg): OutletProgress => {
+  const legs = operation.outlets.map((leg): OutletProgress => {
     // A command that was in flight may still take effect, so the outlet is read first.
     const out = leg.step === 'turning-off' || leg.command !== undefined
     const mayLand = out && leg.offCommittedAt !== undefined
@@ -110,7 +110,7 @@ function resumeOperation(draft: Draft, operation: PowerOperation): void {
       ...(mayLand || leg.offMayLandUntil !== undefined ? { offMayLandUntil: until } : {}),
     }
   })
-  draft.put('intents', operation.id, { ...operation, legs, epoch: metaOf(draft.state).epoch })
+  draft.put('operations', operation.id, { ...operation, outlets: legs, epoch: metaOf(draft.state).epoch })
 }
 
 /**
@@ -120,7 +120,7 @@ function resumeOperation(draft: Draft, operation: PowerOperation): void {
 function reserveIds(draft: Draft, breadcrumbs: readonly FoundBreadcrumb[], lastId: number): void {
   const { nextId } = metaOf(draft.state)
   let free = Math.max(nextId, lastId + 1)
-  for (const { intent: operation } of breadcrumbs) {
+  for (const { operation } of breadcrumbs) {
     const number = Number(/-(\d{1,15})$/.exec(operation)?.[1])
     if (number >= free) free = number + 1
   }
@@ -132,15 +132,15 @@ function reserveIds(draft: Draft, breadcrumbs: readonly FoundBreadcrumb[], lastI
  * outlets that the others name.
  */
 function processBreadcrumbs(draft: Draft, breadcrumbs: readonly FoundBreadcrumb[]): void {
-  const live = new Set(Object.keys(draft.state.intents))
+  const live = new Set(Object.keys(draft.state.operations))
   const served = new Set<string>()
   for (const crumb of breadcrumbs) {
-    if (live.has(crumb.intent)) continue
-    if (isBreadcrumbObsolete(draft.state, crumb)) served.add(crumb.intent)
+    if (live.has(crumb.operation)) continue
+    if (isBreadcrumbObsolete(draft.state, crumb)) served.add(crumb.operation)
     else restoreFromBreadcrumb(draft, crumb)
   }
   for (const operation of served) {
-    if (draft.state.intents[operation] === undefined) draft.effect({ kind: 'breadcrumb-remove', intent: operation })
+    if (draft.state.operations[operation] === undefined) draft.effect({ kind: 'breadcrumb-remove', operation })
   }
 }
 
@@ -148,12 +148,12 @@ function processBreadcrumbs(draft: Draft, breadcrumbs: readonly FoundBreadcrumb[
  * Reports whether a file that records a turned-off outlet is obsolete, because another operation is switching the
  * outlet or the outlet is off on purpose.
  */
-function isBreadcrumbObsolete(state: State, { intent: operation, device, outlet }: FoundBreadcrumb): boolean {
+function isBreadcrumbObsolete(state: State, { operation, device, outlet }: FoundBreadcrumb): boolean {
   const key = outletKey({ device, outlet })
   const record = state.outlets[key]
-  if (record?.offOnPurpose !== undefined || record?.personOffSince !== undefined) return true
-  return Object.values(state.intents).some(
-    ({ id, legs }) => id !== operation && legs.some(({ ref }) => outletKey(ref) === key),
+  if (record?.offOnPurpose !== undefined || record?.manuallyOffSince !== undefined) return true
+  return Object.values(state.operations).some(
+    ({ id, outlets }) => id !== operation && outlets.some(({ ref }) => outletKey(ref) === key),
   )
 }
 
@@ -162,10 +162,10 @@ function isBreadcrumbObsolete(state: State, { intent: operation, device, outlet 
  * turned off.
  */
 function restoreFromBreadcrumb(draft: Draft, crumb: FoundBreadcrumb): void {
-  const known = draft.state.intents[crumb.intent]
+  const known = draft.state.operations[crumb.operation]
   const ref = { device: crumb.device, outlet: crumb.outlet }
   const key = outletKey(ref)
-  const about = { host: crumb.target, device: crumb.device, outlet: crumb.outlet, intent: crumb.intent }
+  const about = { host: crumb.target, device: crumb.device, outlet: crumb.outlet, operation: crumb.operation }
   const device = deviceOf(draft.state, crumb.device)
   if (device === undefined) {
     draft.report(
@@ -195,19 +195,19 @@ function restoreFromBreadcrumb(draft: Draft, crumb: FoundBreadcrumb): void {
     timerArmed: 'yes',
     offMayLandUntil: later(draft.now, device.slowestCommandMs),
   }
-  draft.put('intents', crumb.intent, {
-    id: crumb.intent,
+  draft.put('operations', crumb.operation, {
+    id: crumb.operation,
     target: known?.target ?? hostsOnOutlet(draft.state, ref)[0]?.name ?? `outlet:${key}`,
     kind: 'cycle',
     purpose: 'recovery',
     reason: crumb.reason,
     level: 0,
     epoch: metaOf(draft.state).epoch,
-    claim: { id: `breadcrumb:${crumb.intent}`, revision: 0 },
+    request: { id: `breadcrumb:${crumb.operation}`, revision: 0 },
     mappingHash: '',
-    legs: [...(known?.legs ?? []), leg],
-    basis: ['a file outside the database records that the outlet was turned off'],
-    barrier: 'all-on',
+    outlets: [...(known?.outlets ?? []), leg],
+    evidence: ['a file outside the database records that the outlet was turned off'],
+    phase: 'all-on',
     createdAt: crumb.offAt,
     holdMs: 0,
   })
@@ -225,27 +225,27 @@ function restoreFromBreadcrumb(draft: Draft, crumb: FoundBreadcrumb): void {
 export function prepareToStop(draft: Draft): void {
   draft.putRound({ stopping: true })
   draft.report('watchdog-stopping', 'The watchdog was asked to stop.')
-  for (const operation of Object.values(draft.state.intents)) {
+  for (const operation of Object.values(draft.state.operations)) {
     if (operation.kind !== 'cycle') continue
-    if (operation.barrier === 'checking') {
-      draft.put('intents', operation.id, {
+    if (operation.phase === 'checking') {
+      draft.put('operations', operation.id, {
         ...operation,
         aborted: { code: 'stopping', sentence: 'The watchdog is stopping.' },
       })
-    } else if (operation.barrier === 'holding' && allTimersArmed(operation)) {
+    } else if (operation.phase === 'holding' && allTimersArmed(operation)) {
       draft.report(
         'cycle-cut-short',
         `${operation.target} will stay off while the watchdog stops. The power device’s timer will turn it back on.`,
         {
           host: operation.target,
-          intent: operation.id,
+          operation: operation.id,
           severity: 'info',
         },
       )
-    } else if (operation.barrier === 'all-off' || operation.barrier === 'holding') {
+    } else if (operation.phase === 'all-off' || operation.phase === 'holding') {
       draft.report('cycle-cut-short', `${operation.target} is being turned on now because the watchdog is stopping.`, {
         host: operation.target,
-        intent: operation.id,
+        operation: operation.id,
       })
       startTurningOn(draft, { ...operation, aborted: { code: 'stopping', sentence: 'The watchdog is stopping.' } })
     }
@@ -254,17 +254,17 @@ export function prepareToStop(draft: Draft): void {
 }
 
 function allTimersArmed(operation: PowerOperation): boolean {
-  return operation.legs.every(({ timerArmed, deviceTimerAt }) => timerArmed === 'yes' && deviceTimerAt !== undefined)
+  return operation.outlets.every(({ timerArmed, deviceTimerAt }) => timerArmed === 'yes' && deviceTimerAt !== undefined)
 }
 
 /**
  * Reports whether shutdown has to wait, because an outlet is still off in a cycle and no device timer will turn it on.
  */
 export function hasOutletsToRestore(state: State): boolean {
-  return Object.values(state.intents).some(
+  return Object.values(state.operations).some(
     (operation) =>
       operation.kind === 'cycle' &&
-      operation.barrier !== 'checking' &&
-      !(operation.barrier === 'holding' && allTimersArmed(operation)),
+      operation.phase !== 'checking' &&
+      !(operation.phase === 'holding' && allTimersArmed(operation)),
   )
 }

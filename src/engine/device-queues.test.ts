@@ -13,8 +13,8 @@ function setUp() {
   let made = 0
   const command = (op: CommandOp, name = 'strip'): Command => ({
     id: `cmd-${++made}`,
-    intent: 'plan-1',
-    leg: 0,
+    operation: 'plan-1',
+    outletIndex: 0,
     ref: { device: name, outlet: '0' },
     op,
     attempt: 1,

@@ -175,7 +175,7 @@ describe('switching on', () => {
     await pass(bench, HOLD + 120_000)
     expect(bench.device.state).toBe('on')
     expect(bench.diary).toContain('on')
-    expect(bench.engine.state.intents).toEqual({})
+    expect(bench.engine.state.operations).toEqual({})
     expect(bench.breadcrumbs.files.size).toBe(1)
     bench.journal.refuses = () => false
     await pass(bench, 30_000)
@@ -202,7 +202,7 @@ describe('switching on', () => {
     bench.device.state = 'off'
     const offAt = bench.clock.now()
     const breadcrumb = {
-      intent: 'plan-9',
+      operation: 'plan-9',
       target: 'pve1',
       device: 'strip',
       outlet: '0',
@@ -394,8 +394,8 @@ test('a queued OFF is not sent if its operation is aborted', async () => {
   const slow = Promise.withResolvers<undefined>()
   const read: Command = {
     id: 'other',
-    intent: 'other',
-    leg: 0,
+    operation: 'other',
+    outletIndex: 0,
     ref: { device: 'strip', outlet: '0' },
     op: 'read',
     attempt: 1,
@@ -453,7 +453,7 @@ describe('the rows of a service', () => {
 
   test.each([
     ['a new row', undefined, disarmRowFixture()],
-    ['a changed row', disarmRowFixture(), disarmRowFixture({ forGood: true })],
+    ['a changed row', disarmRowFixture(), disarmRowFixture({ permanent: true })],
     ['a removal', disarmRowFixture(), undefined],
   ])('%s that the disk refused is not stored when the disk recovers', async (_, before, wanted) => {
     const { engine, journal } = await watching()

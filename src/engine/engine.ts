@@ -222,12 +222,12 @@ export class Engine {
         void this.#wakeOnLan(effect.host, effect)
         return
       case 'breadcrumb-remove':
-        this.#breadcrumbsToRemove.push(effect.intent)
+        this.#breadcrumbsToRemove.push(effect.operation)
         if (committed) this.#removeBreadcrumbs()
         return
       case 'answer': {
-        const { ok, code, sentence, intent: operation } = effect
-        void this.#respondToOrder({ ok, code, sentence, intent: operation })
+        const { ok, code, sentence, operation } = effect
+        void this.#respondToOrder({ ok, code, sentence, operation })
       }
     }
   }
@@ -272,9 +272,9 @@ export class Engine {
    * Reports whether a command is still wanted. A power operation can be aborted while its power-off is queued or in
    * flight.
    */
-  #isStillWanted({ id, intent: operationId, leg, op }: Command): boolean {
-    const operation = this.state.intents[operationId]
-    const mine = operation?.legs[leg]
+  #isStillWanted({ id, operation: operationId, outletIndex, op }: Command): boolean {
+    const operation = this.state.operations[operationId]
+    const mine = operation?.outlets[outletIndex]
     return (
       operation?.aborted === undefined &&
       mine?.command === id &&
@@ -285,10 +285,10 @@ export class Engine {
   #preparePowerOff(command: Command, committed: boolean): CommandResult | undefined {
     if (!committed)
       return notSentResult('store-unavailable', 'Could not write to the state database, so the command was not sent.')
-    const operation = this.state.intents[command.intent]
+    const operation = this.state.operations[command.operation]
     if (command.op !== 'off' || operation?.kind !== 'cycle') return undefined
     const put = this.#parts.breadcrumbs.put({
-      intent: operation.id,
+      operation: operation.id,
       target: operation.target,
       device: command.ref.device,
       outlet: command.ref.outlet,

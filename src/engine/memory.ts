@@ -116,7 +116,7 @@ const ORDER_COLLECTIONS: ReadonlySet<string> = new Set(['updateRuns', 'hosts', '
  * are excluded, because such a request must not survive a restart if its power operation was never stored.
  */
 function isOrderRow(change: Change): boolean {
-  if (change.collection !== 'claims') return ORDER_COLLECTIONS.has(change.collection)
+  if (change.collection !== 'requests') return ORDER_COLLECTIONS.has(change.collection)
   return change.value === undefined || change.value.goal === 'hands-off'
 }
 

@@ -62,7 +62,7 @@ function matchesQuery(next: Event, query: Query): boolean {
   return (
     (query.host === undefined || next.host === query.host) &&
     (query.code === undefined || next.code === query.code) &&
-    (operation === undefined || next.intent === operation)
+    (operation === undefined || next.operation === operation)
   )
 }
 

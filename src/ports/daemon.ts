@@ -132,7 +132,7 @@ export type StoredEvent = Event & { readonly id: number }
 export type EventQuery = {
   readonly host?: string
   readonly code?: string
-  readonly intent?: string
+  readonly operation?: string
   /** The earliest wall clock time to include. */
   readonly sinceWallMs?: number
   readonly afterId?: number

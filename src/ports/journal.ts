@@ -30,7 +30,7 @@ export type ServiceJournal = {
  * A durable record, kept outside the database, that the watchdog switched an outlet off and must switch it on again.
  */
 export type Breadcrumb = {
-  readonly intent: string
+  readonly operation: string
   readonly target: string
   readonly device: string
   readonly outlet: string

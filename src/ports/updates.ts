@@ -37,5 +37,5 @@ export type OrderAnswer = {
   readonly ok: boolean
   readonly code: string
   readonly sentence: string
-  readonly intent?: string
+  readonly operation?: string
 }

@@ -28,10 +28,10 @@ describe('breadcrumbs', () => {
     const all = [
       breadcrumb({ outlet: '0', deviceId: '8006AB' }),
       breadcrumb({ outlet: '1' }),
-      breadcrumb({ intent: 'i10' }),
-      breadcrumb({ intent: 'i1.', device: 'strip/2', outlet: '' }),
-      breadcrumb({ intent: '../../etc', device: '../x', outlet: '../y' }),
-      breadcrumb({ intent: 'x'.repeat(500), device: 'y'.repeat(500) }),
+      breadcrumb({ operation: 'i10' }),
+      breadcrumb({ operation: 'i1.', device: 'strip/2', outlet: '' }),
+      breadcrumb({ operation: '../../etc', device: '../x', outlet: '../y' }),
+      breadcrumb({ operation: 'x'.repeat(500), device: 'y'.repeat(500) }),
     ]
     for (const mark of all) expect(marks.put(mark)).toEqual({ ok: true })
     const listed = openBreadcrumbFolder(directory).list()
@@ -41,7 +41,7 @@ describe('breadcrumbs', () => {
     expect(marks.remove('i1')).toEqual({ ok: true })
     expect(marks.list().marks).toEqual(expect.arrayContaining(all.slice(2)))
     expect(marks.list().marks).toHaveLength(all.length - 2)
-    for (const mark of all) expect(marks.remove(mark.intent)).toEqual({ ok: true })
+    for (const mark of all) expect(marks.remove(mark.operation)).toEqual({ ok: true })
     expect(names()).toEqual([])
     expect(readdirSync(directory)).toEqual(['breadcrumbs'])
   })

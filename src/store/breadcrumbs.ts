@@ -14,13 +14,14 @@ import {
 import { join } from 'node:path'
 import { z } from 'zod'
 import { failure } from '../core/result.ts'
+import { fromStoredBreadcrumb, toStoredBreadcrumb } from '../core/state/stored-names.ts'
 import type { Breadcrumb, Breadcrumbs, CommitOutcome } from '../ports/journal.ts'
 import { failureOf } from './failure.ts'
 import { replaceLegacyIds } from './former-ids.ts'
 import { ensureDirectory, syncDirectory } from './state-directory.ts'
 
 const breadcrumbSchema = z.looseObject({
-  intent: z.string(),
+  operation: z.string(),
   target: z.string(),
   device: z.string(),
   outlet: z.string(),
@@ -78,7 +79,7 @@ export function openBreadcrumbFolder(stateDirectory: string): BreadcrumbFolder {
     read(name) {
       const breadcrumb = readBreadcrumb(folder, name)
       if (breadcrumb !== undefined)
-        places.set(breadcrumb.intent, (places.get(breadcrumb.intent) ?? new Set()).add(name))
+        places.set(breadcrumb.operation, (places.get(breadcrumb.operation) ?? new Set()).add(name))
       return breadcrumb
     },
     lastId: (names) =>
@@ -99,7 +100,7 @@ function operationFilePrefix(operation: string): string {
 }
 
 function fileName(breadcrumb: Breadcrumb): string {
-  return `${operationFilePrefix(breadcrumb.intent)}${digest(JSON.stringify([breadcrumb.device, breadcrumb.outlet]))}.json`
+  return `${operationFilePrefix(breadcrumb.operation)}${digest(JSON.stringify([breadcrumb.device, breadcrumb.outlet]))}.json`
 }
 
 function digest(text: string): string {
@@ -119,7 +120,7 @@ function writeBreadcrumb(stateDirectory: string, folder: string, breadcrumb: Bre
     syncDirectory(stateDirectory)
     const fd = openSync(draft, 'w', 0o640)
     try {
-      writeFileSync(fd, `${JSON.stringify(breadcrumb)}\n`)
+      writeFileSync(fd, `${JSON.stringify(toStoredBreadcrumb(breadcrumb))}\n`)
       fsyncSync(fd)
     } finally {
       closeSync(fd)
@@ -149,7 +150,9 @@ function removeBreadcrumbs(folder: string, operation: string): CommitOutcome {
     const ours = found.filter(({ name }) => {
       if (name.startsWith(part) || name.startsWith(`.${part}`)) return true
       return (
-        found.length <= MAX_FILES_TO_READ && !name.startsWith('.') && readBreadcrumb(folder, name)?.intent === operation
+        found.length <= MAX_FILES_TO_READ &&
+        !name.startsWith('.') &&
+        readBreadcrumb(folder, name)?.operation === operation
       )
     })
     return removeFiles(
@@ -229,7 +232,7 @@ function readBreadcrumb(folder: string, name: string): Breadcrumb | undefined {
     const text = readFileSync(file, 'utf8')
     const renewed = replaceLegacyIds(text)
     if (renewed !== text) tryToReplace(file, join(folder, `.${name}.draft`), renewed)
-    const parsed = breadcrumbSchema.safeParse(JSON.parse(renewed))
+    const parsed = breadcrumbSchema.safeParse(fromStoredBreadcrumb(JSON.parse(renewed)))
     return parsed.success ? parsed.data : undefined
   } catch {
     return undefined

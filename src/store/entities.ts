@@ -1,4 +1,5 @@
 import type { DatabaseSync, StatementSync } from 'node:sqlite'
+import { fromStoredCollection, fromStoredRow, toStoredCollection, toStoredRow } from '../core/state/stored-names.ts'
 import {
   type Change,
   DURABLE_COLLECTION_NAMES,
@@ -9,8 +10,11 @@ import {
 import { replaceLegacyIds } from './former-ids.ts'
 import { rowValidationError } from './rows.ts'
 
-/** An unreadable row. It is omitted from the snapshot and moved to the `quarantine` table, never deleted. */
-export type UnreadableRow = { readonly collection: DurableName; readonly key: string; readonly reason: string }
+/**
+ * An unreadable row. It is omitted from the snapshot and moved to the `quarantine` table, never deleted. `collection` is
+ * the stored name.
+ */
+export type UnreadableRow = { readonly collection: string; readonly key: string; readonly reason: string }
 
 export type SnapshotRead = { readonly snapshot: Snapshot; readonly unreadable: readonly UnreadableRow[] }
 
@@ -19,12 +23,13 @@ export function readSnapshot(database: DatabaseSync): SnapshotRead {
   const unreadable: UnreadableRow[] = []
   const rows = mapDurable((): [string, unknown][] => [])
   for (const row of database.prepare('select collection, key, value from entity order by collection, key').iterate()) {
-    const collection = String(row.collection)
+    const storedName = String(row.collection)
+    const collection = fromStoredCollection(storedName)
     // Skip collections that only a newer version knows.
     if (!isDurable(collection)) continue
     const key = String(row.key)
     const read = readRow(collection, row.value)
-    if ('reason' in read) unreadable.push({ collection, key, reason: read.reason })
+    if ('reason' in read) unreadable.push({ collection: storedName, key, reason: read.reason })
     else rows[collection].push([key, read.value])
   }
   return { snapshot: mapDurable((name) => Object.fromEntries(rows[name])) as Snapshot, unreadable }
@@ -34,7 +39,7 @@ function readRow(collection: DurableName, text: unknown): { readonly value: unkn
   if (typeof text !== 'string') return { reason: 'it is not text' }
   let value: unknown
   try {
-    value = JSON.parse(replaceLegacyIds(text))
+    value = fromStoredRow(collection, JSON.parse(replaceLegacyIds(text)))
   } catch {
     return { reason: 'it is not JSON' }
   }
@@ -46,7 +51,8 @@ function isDurable(collection: string): collection is DurableName {
   return (DURABLE_COLLECTION_NAMES as readonly string[]).includes(collection)
 }
 
-export type RowWrite = { readonly collection: DurableName; readonly key: string; readonly json: string | undefined }
+/** A row in its stored form. */
+export type RowWrite = { readonly collection: string; readonly key: string; readonly json: string | undefined }
 
 /**
  * Encodes the persistent part of `changes` as rows. A value that could not be read back is rejected before it is
@@ -60,7 +66,8 @@ export function rowsOf(changes: readonly Change[]): { readonly rows: RowWrite[] 
       const reason = rowValidationError(collection, value)
       if (reason !== undefined) return { invalid: `${collection} ${key}: ${reason}` }
     }
-    rows.push({ collection, key, json: value === undefined ? undefined : JSON.stringify(value) })
+    const json = value === undefined ? undefined : JSON.stringify(toStoredRow(collection, value))
+    rows.push({ collection: toStoredCollection(collection), key, json })
   }
   return { rows }
 }

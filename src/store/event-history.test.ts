@@ -34,7 +34,7 @@ describe('querying events', () => {
       host: 'pve1',
       device: 'strip',
       outlet: '0',
-      intent: 'i1',
+      operation: 'i1',
       guards: ['storm', 'host-alive'],
       sentence: 'Held: “storm” — ünïcode 🦫 \u0000 \n and "quotes".',
     }
@@ -53,7 +53,7 @@ describe('querying events', () => {
     store.commit(
       [],
       [
-        sampleEvent('a', { host: 'pve1', at: timestampAt(10), intent: 'i1' }),
+        sampleEvent('a', { host: 'pve1', at: timestampAt(10), operation: 'i1' }),
         sampleEvent('b', { host: 'pve2', at: timestampAt(20), severity: 'info', code: 'host-up' }),
         sampleEvent('c', { host: 'pve1', at: timestampAt(30), severity: 'info', code: 'host-up' }),
         sampleEvent('d', { host: undefined, at: timestampAt(40), code: 'storm' }),
@@ -69,7 +69,7 @@ describe('querying events', () => {
     expect(sentences({ afterId: 1 })).toEqual(['d', 'c', 'b'])
     expect(sentences({ afterId: 1, limit: 2 })).toEqual(['c', 'b'])
     expect(sentences({ afterId: 1, beforeId: 4, host: 'pve1' })).toEqual(['c'])
-    expect(sentences({ intent: 'i1' })).toEqual(['a'])
+    expect(sentences({ operation: 'i1' })).toEqual(['a'])
     expect(sentences({ code: 'no-such-code' })).toEqual([])
     expect(sentences({ limit: 1 })).toEqual(['d'])
     expect(sentences({ limit: 0 })).toEqual([])

@@ -14,7 +14,7 @@ export type EventQuery = {
   readonly host?: string
   readonly code?: string
   readonly severity?: Severity
-  readonly intent?: string
+  readonly operation?: string
   readonly sinceWallMs?: number
   readonly untilWallMs?: number
   /** Selects events older than this ID, for paging backwards. */
@@ -31,7 +31,7 @@ const CONDITIONS = {
   host: 'host = ?',
   code: 'code = ?',
   severity: 'severity = ?',
-  intent: 'intent = ?',
+  operation: 'intent = ?',
   sinceWallMs: 'wall_ms >= ?',
   untilWallMs: 'wall_ms < ?',
   beforeId: 'id < ?',
@@ -67,8 +67,8 @@ function eventOf(row: Record<string, SQLOutputValue>): StoredEvent {
     sentence: row.sentence as string,
     ...(row.guards === null ? {} : { guards: guardsOf(row.guards as string) }),
   }
-  const about = (['host', 'device', 'outlet', 'intent'] as const).filter((field) => row[field] !== null)
-  return { ...event, ...Object.fromEntries(about.map((field) => [field, row[field]])) }
+  const about = { host: row.host, device: row.device, outlet: row.outlet, operation: row.intent }
+  return { ...event, ...Object.fromEntries(Object.entries(about).filter(([, value]) => value !== null)) }
 }
 
 function guardsOf(json: string): string[] {
@@ -98,7 +98,7 @@ export class EventWriter {
         one.host ?? null,
         one.device ?? null,
         one.outlet ?? null,
-        one.intent ?? null,
+        one.operation ?? null,
         one.guards === undefined ? null : JSON.stringify(one.guards),
         one.sentence,
       )

@@ -31,8 +31,8 @@ const request = fc.record({
 })
 const command = fc.record({
   id: fc.string(),
-  intent: fc.string(),
-  leg: fc.nat(),
+  operation: fc.string(),
+  outletIndex: fc.nat(),
   ref,
   op: fc.constantFrom('identify' as const, 'read' as const, 'arm' as const, 'off' as const, 'on' as const),
   attempt: fc.nat(),
@@ -50,7 +50,7 @@ const pin = fc.record({
 const key = fc.constantFrom('a', 'b', '__proto__', 'strip/0', 'ünï🦫')
 const put = <C extends Change['collection']>(collection: C, value: fc.Arbitrary<unknown>) =>
   fc.record({ collection: fc.constant(collection), key, value: optional(value) }) as unknown as fc.Arbitrary<Change>
-const change = fc.oneof(put('hosts', host), put('claims', request), put('commands', command), put('pins', pin))
+const change = fc.oneof(put('hosts', host), put('requests', request), put('commands', command), put('pins', pin))
 
 type Step = {
   readonly changes: Change[]

@@ -58,7 +58,7 @@ function site() {
   return { disk, restart, clock, file: join(directory, 'orders.reserve') }
 }
 
-const holds = ({ state }: Engine) => Object.values(state.claims).map(({ reason }) => reason)
+const holds = ({ state }: Engine) => Object.values(state.requests).map(({ reason }) => reason)
 
 test('orders and their cancellations survive restarts on a full disk', async () => {
   const { disk, restart, file } = site()

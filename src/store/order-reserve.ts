@@ -4,6 +4,7 @@ import { gunzipSync, gzipSync } from 'node:zlib'
 import { z } from 'zod'
 import type { InboxItem } from '../core/alert-catalog/types.ts'
 import { failure } from '../core/result.ts'
+import { fromStoredCollection, fromStoredRow, toStoredCollection, toStoredRow } from '../core/state/stored-names.ts'
 import { type Change, DURABLE_COLLECTION_NAMES, type Event, type Snapshot } from '../core/state/types.ts'
 import type { CommitOutcome, Journal } from '../ports/journal.ts'
 import { failureOf } from './failure.ts'
@@ -17,7 +18,12 @@ const slotSchema = z.object({
   sequence: z.number(),
   rows: z.array(
     z
-      .object({ collection: z.enum(DURABLE_COLLECTION_NAMES), key: z.string(), value: z.unknown().optional() })
+      .object({
+        collection: z.string().transform(fromStoredCollection).pipe(z.enum(DURABLE_COLLECTION_NAMES)),
+        key: z.string(),
+        value: z.unknown().optional(),
+      })
+      .transform(({ collection, key, value }) => ({ collection, key, value: fromStoredRow(collection, value) }))
       .refine(({ collection, value }) => value === undefined || rowValidationError(collection, value) === undefined),
   ),
 })
@@ -95,7 +101,12 @@ export class JournalWithReserve implements Journal {
   #write(rows: readonly Change[]): CommitOutcome {
     const what = `Could not write the fallback state file ${this.#file}`
     const sequence = this.#sequence + 1
-    const packed = gzipSync(JSON.stringify({ sequence, rows }))
+    const storedRows = rows.map(({ collection, key, value }) => ({
+      collection: toStoredCollection(collection),
+      key,
+      value: toStoredRow(collection, value),
+    }))
+    const packed = gzipSync(JSON.stringify({ sequence, rows: storedRows }))
     if (LENGTH_BYTES + packed.length > SLOT_BYTES) return failure('full', `${what}: the data does not fit in the file.`)
     const slot = Buffer.concat([Buffer.alloc(LENGTH_BYTES), packed])
     slot.writeUInt32BE(packed.length)

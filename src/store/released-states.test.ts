@@ -2,6 +2,8 @@ import { readFileSync, writeFileSync } from 'node:fs'
 import { DatabaseSync } from 'node:sqlite'
 import { gunzipSync } from 'node:zlib'
 import { expect, onTestFinished, test } from 'vitest'
+import { fromStoredCollection, fromStoredRow, fromStoredState } from '../core/state/stored-names.ts'
+import { type Change, DURABLE_COLLECTION_NAMES } from '../core/state/types.ts'
 import { openOffline } from './offline.ts'
 import { openStore } from './open.ts'
 import { removeDirectory, temporaryDirectory, timestampAt } from './samples.ts'
@@ -59,7 +61,8 @@ test.each([
   const snapshot = store.load()
   expect(stored).toHaveLength(counts.entities)
   for (const { collection, key, value } of stored) {
-    expect(snapshot).toHaveProperty([String(collection), String(key)], JSON.parse(String(value)))
+    const name = fromStoredCollection(String(collection))
+    expect(snapshot).toHaveProperty([name, String(key)], fromStoredRow(name, JSON.parse(String(value))))
   }
   expect(store.events(ALL)).toHaveProperty('events.length', counts.events)
   expect(NODES.map((node) => store.tails.seen(node))).toMatchObject(NODES)
@@ -84,8 +87,8 @@ test.each([
 test('a state of schema 3 keeps its unfinished power cycle and the alerts that fire', () => {
   const { store } = openReleased('cycling')
   expect(store.load()).toMatchObject({
-    intents: { 'plan-55': { kind: 'cycle', target: 'pve3', legs: [{ ref: { device: 'strip', outlet: '2' } }] } },
-    commands: { 'cmd-63': { intent: 'plan-55', op: 'disarm' } },
+    operations: { 'plan-55': { kind: 'cycle', target: 'pve3', outlets: [{ ref: { device: 'strip', outlet: '2' } }] } },
+    commands: { 'cmd-63': { operation: 'plan-55', op: 'disarm' } },
     pins: { strip: { model: 'HS300(US)' } },
     powerOutages: { 'outage-14': { phase: 'returning' } },
   })
@@ -98,13 +101,13 @@ test('a state of schema 3 keeps its unfinished power cycle and the alerts that f
 
 test('a state of schema 3 keeps its power failure, and the requests that leave the nodes off', () => {
   const { store } = openReleased('power-failure')
-  const { upsUnits, powerOutages, claims } = store.load()
+  const { upsUnits, powerOutages, requests } = store.load()
   expect(upsUnits.ups).toMatchObject({ supply: 'battery', low: true })
   expect(powerOutages['outage-14']).toMatchObject({
     phase: 'on-battery',
     hosts: Object.fromEntries(NODES.map(({ node }) => [node, { step: 'off' }])),
   })
-  expect(Object.values(claims)).toMatchObject(NODES.map(({ node }) => ({ target: node, goal: 'hands-off' })))
+  expect(Object.values(requests)).toMatchObject(NODES.map(({ node }) => ({ target: node, goal: 'hands-off' })))
   const firing = store.alerts.listIncidents({ ...ALL, status: 'firing' })
   expect(firing.map(({ labels }) => labels.alertname)).toEqual(['UpsLowBattery', 'UpsOnBattery', 'PveGuestNotBackedUp'])
 })
@@ -126,7 +129,7 @@ test.each([
     const { store, found } = open(directory)
     expect(found).toEqual({ created: false, unreadable: [] })
     const snapshot = store.load()
-    expect([snapshot.disarms, snapshot.guestRecords]).toEqual([disarms, guestRecords])
+    expect([snapshot.disarms, snapshot.guestRecords]).toEqual([fromStoredState({ disarms }).disarms, guestRecords])
     store.close()
     expect(query(file, 'select * from kept')).toEqual(otherKept)
     expect(query(file, "select * from entity where collection not in ('disarms', 'guestRecords')")).toEqual(entities)
@@ -156,5 +159,28 @@ test('a state of 3772619 can be read offline before a start has migrated it', ()
   const opening = openOffline(copyOf('cycling', 'schema-3-3772619').directory)
   if (!opening.ok) throw new Error(opening.sentence)
   onTestFinished(() => opening.state.close())
-  expect(opening.state.load()).toMatchObject({ snapshot: { intents: { 'plan-3': { target: 'pve3' } } } })
+  expect(opening.state.load()).toMatchObject({ snapshot: { operations: { 'plan-3': { target: 'pve3' } } } })
+})
+
+test.each([
+  ['schema-3', 'cycling'],
+  ['schema-3', 'power-failure'],
+  ['schema-3-3772619', 'cycling'],
+  ['schema-3-3772619', 'updating'],
+  ['schema-3-3772619', 'power-failure'],
+  ['schema-3-3772619', 'disarmed'],
+])('the rows of %s/%s are written back exactly as the release wrote them', (folder, name) => {
+  const released = open(copyOf(name, folder).directory).store
+  const snapshot = released.load()
+  released.close()
+  const changes = DURABLE_COLLECTION_NAMES.flatMap((collection) =>
+    Object.entries(snapshot[collection]).map(([key, value]) => ({ collection, key, value }) as Change),
+  )
+  const directory = temporaryDirectory()
+  onTestFinished(() => removeDirectory(directory))
+  const { store } = open(directory)
+  expect(store.commit(changes, [])).toEqual({ ok: true })
+  store.close()
+  const sql = 'select collection, key, value from entity order by collection, key'
+  expect(query(store.file, sql)).toEqual(query(released.file, sql))
 })

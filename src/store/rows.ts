@@ -49,9 +49,9 @@ const hosts = z.looseObject({
     .optional(),
   verifying: z
     .looseObject({
-      intent: z.string(),
+      operation: z.string(),
       outlets: z.array(z.string()).readonly().optional(),
-      sawSilence: z.boolean(),
+      stoppedResponding: z.boolean(),
       offAt: timestampSchema.optional(),
       onAt: timestampSchema.optional(),
       until: timestampSchema,
@@ -103,11 +103,11 @@ const operations = z.looseObject({
   reason: z.string(),
   level: z.number(),
   epoch: z.number(),
-  claim: z.looseObject({ id: z.string(), revision: z.number() }),
+  request: z.looseObject({ id: z.string(), revision: z.number() }),
   mappingHash: z.string(),
-  legs: z.array(outletStepSchema).readonly(),
-  basis: z.array(z.string()).readonly(),
-  barrier: z.enum(['checking', 'all-off', 'holding', 'all-on', 'stuck']),
+  outlets: z.array(outletStepSchema).readonly(),
+  evidence: z.array(z.string()).readonly(),
+  phase: z.enum(['checking', 'all-off', 'holding', 'all-on', 'stuck']),
   createdAt: timestampSchema,
   holdMs: z.number(),
   allOffAt: timestampSchema.optional(),
@@ -116,14 +116,14 @@ const operations = z.looseObject({
   finalProbe: z.looseObject({ askedAt: timestampSchema, answeredAt: timestampSchema.optional() }).optional(),
   aborted: failureSchema.optional(),
   othersAlive: z.array(z.string()).readonly().optional(),
-  othersSilent: z.array(z.string()).readonly().optional(),
+  othersUnresponsive: z.array(z.string()).readonly().optional(),
   turningOnSince: timestampSchema.optional(),
 })
 
 const commands = z.looseObject({
   id: z.string(),
-  intent: z.string(),
-  leg: z.number(),
+  operation: z.string(),
+  outletIndex: z.number(),
   ref: deviceRef,
   op: z.enum(['identify', 'read', 'arm', 'disarm', 'off', 'on']),
   attempt: z.number(),
@@ -143,7 +143,7 @@ const pins = z.looseObject({
 
 const outlets = z.looseObject({
   key: z.string(),
-  personOffSince: timestampSchema.optional(),
+  manuallyOffSince: timestampSchema.optional(),
   tripped: z.string().optional(),
   offOnPurpose: z.looseObject({ by: z.string(), at: timestampSchema }).optional(),
   lastState: z.enum(['on', 'off', 'unknown']).optional(),
@@ -182,7 +182,7 @@ const upsUnits = z.looseObject({
   unit: z.string(),
   supply: z.enum(['mains', 'battery', 'unknown']),
   since: timestampSchema,
-  heardAt: timestampSchema,
+  lastReplyAt: timestampSchema,
   restoredAt: timestampSchema.optional(),
   low: z.boolean(),
   fsd: z.enum(['none', 'latched', 'ordered']),
@@ -222,7 +222,7 @@ const powerOutages = z.looseObject({
       host: z.string(),
       cluster: z.string(),
       node: z.string(),
-      fed: z.looseObject({
+      hostPlan: z.looseObject({
         host: z.string(),
         units: z.array(z.string()).readonly(),
         onBatteryWhen: z.enum(['any', 'all']),
@@ -232,7 +232,7 @@ const powerOutages = z.looseObject({
       stage: z.number(),
       step: z.enum(['running', 'preparing', 'stopping-guests', 'shutting-down', 'off', 'not-off', 'starting', 'on']),
       since: timestampSchema,
-      ask: retryStateSchema,
+      attempt: retryStateSchema,
     }),
   ),
   clusters: z.record(
@@ -241,11 +241,11 @@ const powerOutages = z.looseObject({
       cluster: z.string(),
       ha: z.enum(['armed', 'quieting', 'quiet', 'free', 'refused', 'arming', 'rearmed']),
       haServices: z.array(z.looseObject({ sid: z.string(), request: z.string() })).readonly(),
-      haAsk: retryStateSchema,
+      haAttempt: retryStateSchema,
       ceph: z.enum(['clear', 'setting', 'set', 'clearing']),
-      cephAsk: retryStateSchema,
+      cephAttempt: retryStateSchema,
       replicated: z.array(z.string()).readonly(),
-      replicateAsk: retryStateSchema,
+      replicationAttempt: retryStateSchema,
     }),
   ),
   guests: z.record(
@@ -258,10 +258,10 @@ const powerOutages = z.looseObject({
       upMs: z.number(),
       onboot: z.boolean(),
       step: z.enum(['to-stop', 'stopping', 'stopped', 'left', 'to-start', 'starting', 'running', 'given-up']),
-      ask: retryStateSchema,
+      attempt: retryStateSchema,
     }),
   ),
-  story: z.array(timedNoteSchema).readonly(),
+  timeline: z.array(timedNoteSchema).readonly(),
 })
 
 const learnedTimes = z.looseObject({ key: z.string(), tookMs: z.array(z.number()).readonly() })
@@ -304,19 +304,19 @@ const disarms = z
     cluster: z.string(),
     node: z.string(),
     goal: z.enum(['disarmed', 'armed']),
-    forGood: z.boolean(),
+    permanent: z.boolean(),
     mode: z.enum(['freeze', 'ignore']),
     madeAt: timestampSchema,
     forMs: z.number().optional(),
     rearmAt: timestampSchema.optional(),
-    haAsked: z.boolean(),
-    muxTouched: z.boolean(),
+    mustRearmHa: z.boolean(),
+    muxModified: z.boolean(),
     since: timestampSchema,
     askedAt: timestampSchema.optional(),
     settledAt: timestampSchema.optional(),
     note: z.string(),
   })
-  .refine((row) => row.forGood || row.goal === 'armed' || (row.rearmAt !== undefined && row.forMs !== undefined), {
+  .refine((row) => row.permanent || row.goal === 'armed' || (row.rearmAt !== undefined && row.forMs !== undefined), {
     message: 'a temporary disarm has no deadline',
   })
 
@@ -338,15 +338,15 @@ const meta = z.looseObject({
   lastCycleEndedAt: timestampSchema.optional(),
   forcedDryRun: z.string().optional(),
   clusterSizes: z.record(z.string(), z.number()).optional(),
-  notesProofs: z.boolean().optional(),
-  inheritedDebts: z.record(z.string(), z.looseObject({ operation: z.string(), until: timestampSchema })).optional(),
+  recordsProvenOutlets: z.boolean().optional(),
+  inheritedPowerOns: z.record(z.string(), z.looseObject({ operation: z.string(), until: timestampSchema })).optional(),
   takeovers: z.array(timestampSchema).readonly().optional(),
 })
 
 export const ROW_SCHEMAS = {
   hosts,
-  claims: requests,
-  intents: operations,
+  requests,
+  operations,
   commands,
   pins,
   outlets,

@@ -58,11 +58,11 @@ export const operation: PowerOperation = {
   reason: 'down for 3 rounds',
   level: 0,
   epoch: 1,
-  claim: { id: 'c1', revision: 1 },
+  request: { id: 'c1', revision: 1 },
   mappingHash: 'abc',
-  legs: [{ ref: { device: 'strip', outlet: '0' }, step: 'planned', attempts: 0 }],
-  basis: ['icmp: no answer'],
-  barrier: 'checking',
+  outlets: [{ ref: { device: 'strip', outlet: '0' }, step: 'planned', attempts: 0 }],
+  evidence: ['icmp: no answer'],
+  phase: 'checking',
   createdAt: timestampAt(0),
   holdMs: 600_000,
 }
@@ -73,7 +73,7 @@ export function sampleEvent(sentence: string, more: Partial<Event> = {}): Event 
 
 export function breadcrumb(more: Partial<Breadcrumb> = {}): Breadcrumb {
   return {
-    intent: 'i1',
+    operation: 'i1',
     target: 'pve1',
     device: 'strip',
     outlet: '0',

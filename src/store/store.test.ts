@@ -57,8 +57,8 @@ describe('commit and load', () => {
     const changes: Change[] = [
       putHost('pve1', 2),
       putHost('pve2'),
-      { collection: 'claims', key: 'c1', value: request },
-      { collection: 'intents', key: 'i1', value: operation },
+      { collection: 'requests', key: 'c1', value: request },
+      { collection: 'operations', key: 'i1', value: operation },
       { collection: 'meta', key: 'meta', value: { key: 'meta', epoch: 3, nextId: 17 } },
     ]
     expect(store.commit(changes, [sampleEvent('planned')])).toEqual({ ok: true })
@@ -68,8 +68,8 @@ describe('commit and load', () => {
     expect(again.load()).toEqual({
       ...EMPTY,
       hosts: { pve1: hostRecord('pve1', 2) },
-      claims: { c1: request },
-      intents: { i1: operation },
+      requests: { c1: request },
+      operations: { i1: operation },
       meta: { meta: { key: 'meta', epoch: 3, nextId: 17 } },
     })
     expect(eventsOf(again)).toEqual(['planned'])
@@ -114,11 +114,11 @@ describe('a failing commit', () => {
     const store = openOrFail(directory)
     const broken = { ...operation, holdMs: Number.NaN }
     const outcome = store.commit(
-      [putHost('pve1'), { collection: 'intents', key: 'i1', value: broken }],
+      [putHost('pve1'), { collection: 'operations', key: 'i1', value: broken }],
       [sampleEvent('x')],
     )
     expect(outcome).toMatchObject({ ok: false, code: 'invalid' })
-    expect(outcome).toHaveProperty('sentence', expect.stringContaining('intents i1: holdMs'))
+    expect(outcome).toHaveProperty('sentence', expect.stringContaining('operations i1: holdMs'))
     expect(store.load()).toEqual(EMPTY)
     store.close()
   })
@@ -192,7 +192,7 @@ test('a commit fails entirely on a full disk, and the next one succeeds once the
 describe('unreadable rows', () => {
   const damage = (sql: string) => {
     const store = openOrFail(directory)
-    store.commit([putHost('pve1'), putHost('pve2'), { collection: 'intents', key: 'i1', value: operation }], [])
+    store.commit([putHost('pve1'), putHost('pve2'), { collection: 'operations', key: 'i1', value: operation }], [])
     store.close()
     edit(sql)
   }
@@ -209,7 +209,11 @@ describe('unreadable rows', () => {
     expect(opening.found.unreadable).toMatchObject([{ collection: 'hosts', key: 'pve1' }])
     expect(opening.found.unreadable[0]?.reason).toContain(reason)
     expect(opening.found.recovered).toBeUndefined()
-    expect(opening.store.load()).toEqual({ ...EMPTY, hosts: { pve2: hostRecord('pve2') }, intents: { i1: operation } })
+    expect(opening.store.load()).toEqual({
+      ...EMPTY,
+      hosts: { pve2: hostRecord('pve2') },
+      operations: { i1: operation },
+    })
     expect(opening.store.commit([putHost('pve1', 1)], [])).toEqual({ ok: true })
     opening.store.close()
     const database = new DatabaseSync(file())

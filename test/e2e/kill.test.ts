@@ -2,6 +2,7 @@ import { readdirSync, readFileSync, rmSync, writeFileSync } from 'node:fs'
 import { join } from 'node:path'
 import { setTimeout } from 'node:timers/promises'
 import { describe, expect, test } from 'vitest'
+import { fromStoredState } from '../../src/core/state/stored-names.ts'
 import type { State } from '../../src/core/state/types.ts'
 import type { DaemonProcess } from './site/daemon-process.ts'
 import { LabSite } from './site/lab-site.ts'
@@ -29,7 +30,7 @@ function killMoments(count: number): number[] {
 }
 
 async function stateOf(daemon: DaemonProcess): Promise<State> {
-  return (JSON.parse((await daemon.ask('GET', '/api/v1/export')).text) as { state: State }).state
+  return fromStoredState(JSON.parse((await daemon.ask('GET', '/api/v1/export')).text).state) as State
 }
 
 /** Waits until everything is on and up, and only the count of the outage remains. */
@@ -82,8 +83,8 @@ async function lane(number: number, moments: readonly number[]): Promise<void> {
       await settles(site, daemon, what)
       const cuts = site.lab.state().cuts.slice(cutsBefore)
       expect(cuts, what).toMatchObject([{ host, by: 'command', hostWas: 'hung' }])
-      const { intents: operations, commands, hosts } = await stateOf(daemon)
-      expect({ intents: operations, commands }, what).toEqual({ intents: {}, commands: {} })
+      const { operations, commands, hosts } = await stateOf(daemon)
+      expect({ operations, commands }, what).toEqual({ operations: {}, commands: {} })
       const everCut = site.lab.state().cuts.filter((cut) => cut.host === host).length
       // A cycle that is abandoned before its OFF still spends budget, and no cycle is ever forgotten.
       expect(hosts[host]?.outage?.cycles, what).toBeGreaterThanOrEqual(everCut)

@@ -74,7 +74,7 @@ test.each([
 test('an HA stack that only ignores its services has released them, but not its watchdogs', async () => {
   const { lab, watch, run } = await site({ version: '8.4' })
   const services = [{ sid: 'vm:100', request: 'started' }]
-  expect(await run({ do: 'quiet-ha', cluster: 'home', way: 'ignore', services })).toMatchObject({ outcome: 'done' })
+  expect(await run({ do: 'quiet-ha', cluster: 'home', method: 'ignore', services })).toMatchObject({ outcome: 'done' })
   const lrms = Object.values(watch.views().views)[0]?.ha?.value.lrms
   expect(lrms?.find(({ node }) => node === 'pve1')?.watchdog).toBe('active')
   expect(lab.world.clusters[0]?.nodes[0]?.lrm.state).toBe('active')

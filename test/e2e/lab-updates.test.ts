@@ -132,11 +132,11 @@ test.each(['8.4', '9.2'] as const)('the plan reads what ties guests to their nod
   })
   const plan = await loop.plan({ only: ['pve1'] })
   expect(plan.ok && plan.forecast.hosts[0]?.guests).toMatchObject([
-    { way: 'blocked', sentence: expect.stringContaining('local device hostpci0') },
-    { way: 'blocked', sentence: expect.stringContaining('bind mount mp0') },
-    { way: 'blocked', sentence: expect.stringContaining('disks on local storage') },
-    { way: 'blocked', sentence: expect.stringContaining('pve2 is excluded by an HA rule') },
-    { way: 'ha', target: 'pve3' },
+    { handling: 'blocked', sentence: expect.stringContaining('local device hostpci0') },
+    { handling: 'blocked', sentence: expect.stringContaining('bind mount mp0') },
+    { handling: 'blocked', sentence: expect.stringContaining('disks on local storage') },
+    { handling: 'blocked', sentence: expect.stringContaining('pve2 is excluded by an HA rule') },
+    { handling: 'ha', target: 'pve3' },
   ])
   expect(
     lab

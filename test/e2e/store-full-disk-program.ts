@@ -39,7 +39,7 @@ const whileFull = {
   hosts: Object.keys(full.load().hosts),
   commit: full.commit([putHost('pve1', 9), putHost('pve2')], [big('never')]),
   again: full.commit([putHost('pve2')], [big('never')]),
-  put: marks.put(breadcrumb({ intent: 'i2' })),
+  put: marks.put(breadcrumb({ operation: 'i2' })),
   replace: marks.put(breadcrumb({ reason: 'replaced'.repeat(1_000) })),
   marks: marks.list(),
   drafts: readdirSync(join(directory, 'breadcrumbs')).filter((name) => name.startsWith('.')),
@@ -55,7 +55,7 @@ const newState = openStore({ directory: join(disk, 'state', 'breadcrumbs'), now:
 free()
 const afterwards = {
   commit: full.commit([putHost('pve1', 2), putHost('pve3')], [big('after')]),
-  put: marks.put(breadcrumb({ intent: 'i3' })),
+  put: marks.put(breadcrumb({ operation: 'i3' })),
 }
 full.close()
 const reopened = openOrFail(directory)

@@ -19,7 +19,7 @@ if (!opening.ok) fail(opening.sentence)
 const marks = openBreadcrumbFolder(directory)
 
 for (let number = Number(first); ; number += 1) {
-  const put = marks.put(breadcrumb({ intent: `i${number % 3}`, reason: `${number}` }))
+  const put = marks.put(breadcrumb({ operation: `i${number % 3}`, reason: `${number}` }))
   if (!put.ok) fail(put.sentence)
   const changes: Change[] = [
     { collection: 'meta', key: 'meta', value: { key: 'meta', epoch: number, nextId: number } },

@@ -73,7 +73,7 @@ export class FakeDaemon implements Daemon {
       (event) =>
         (query.host === undefined || event.host === query.host) &&
         (query.code === undefined || event.code === query.code) &&
-        (query.intent === undefined || event.intent === query.intent) &&
+        (query.operation === undefined || event.operation === query.operation) &&
         (query.sinceWallMs === undefined || event.at.wallMs >= query.sinceWallMs) &&
         (query.afterId === undefined || event.id > query.afterId),
     )

@@ -146,7 +146,7 @@ export function powerCyclingState(): State {
     },
     hostsNow: { ...state.hostsNow, pve2: hostNow('pve2', 'down', 8) },
     devicesNow: { strip: stripNow({ readings: readings as LiveDeviceState['readings'] }) },
-    claims: {
+    requests: {
       'claim-3': {
         id: 'claim-3',
         revision: 1,
@@ -160,7 +160,7 @@ export function powerCyclingState(): State {
         madeAt: ago(4 * MINUTE),
       },
     },
-    intents: {
+    operations: {
       'plan-9': {
         id: 'plan-9',
         target: 'pve2',
@@ -170,15 +170,15 @@ export function powerCyclingState(): State {
         level: 0,
         outage: 'outage-7',
         epoch: 1,
-        claim: { id: 'claim-3', revision: 1 },
+        request: { id: 'claim-3', revision: 1 },
         mappingHash: 'pve2@1',
-        basis: ['icmp: no answer', 'https:8006: no route to host'],
-        barrier: 'holding',
+        evidence: ['icmp: no answer', 'https:8006: no route to host'],
+        phase: 'holding',
         createdAt: ago(4 * MINUTE),
         holdMs: 10 * MINUTE,
         allOffAt: offAt,
         mustBeOnBy: { wallMs: NOON.wallMs + 8 * MINUTE, bootId: BOOT, monoMs: NOON.monoMs + 8 * MINUTE },
-        legs: [
+        outlets: [
           {
             ref: { device: 'strip', outlet: '1' },
             step: 'off',

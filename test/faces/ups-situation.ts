@@ -41,7 +41,7 @@ export function onBattery(state: State): State {
   return {
     ...state,
     policy: { ...POLICY, ...state.policy, ups: UPS },
-    upsUnits: { rack: { unit: 'rack', supply: 'battery', since, heardAt: at, low: false, fsd: 'none' } },
+    upsUnits: { rack: { unit: 'rack', supply: 'battery', since, lastReplyAt: at, low: false, fsd: 'none' } },
     upsNow: { rack: { unit: 'rack', reading: heard, heard, told: [] } },
     powerOutages: { 'outage-1': outageOf({ step: 'shutting-down', since: ago(MINUTE) }) },
   }
@@ -55,11 +55,11 @@ export function outageOf(pve2: Partial<HostProgress>): PowerOutage {
       host: fed.host,
       cluster: 'home',
       node: fed.host,
-      fed,
+      hostPlan: fed,
       stage: fed.host === 'pve1' ? 1 : 0,
       step: 'running',
       since,
-      ask: { attempts: 0 },
+      attempt: { attempts: 0 },
       ...(fed.host === 'pve2' ? pve2 : {}),
     }),
   )
@@ -78,6 +78,6 @@ export function outageOf(pve2: Partial<HostProgress>): PowerOutage {
     hosts: Object.fromEntries(hosts.map((each) => [each.host, each])),
     clusters: {},
     guests: {},
-    story: [],
+    timeline: [],
   }
 }

@@ -118,7 +118,7 @@ test('no guest is started on a host that an update or a recovery test has emptie
     blocks: ['recovery'],
     until: { at: later(NOON, 60_000) },
   } as const
-  const { orders, log } = siteWith(STOPPED, { ...state, claims: { [claim.id]: claim } })
+  const { orders, log } = siteWith(STOPPED, { ...state, requests: { [claim.id]: claim } })
   expect([await orders.run('start', APP), log]).toMatchObject([{ ok: false, code: 'updating' }, []])
 })
 

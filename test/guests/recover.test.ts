@@ -33,7 +33,7 @@ const handsOff =
   (target: string, purpose: PowerRequest['purpose']) =>
   ({ core }: GuestSite) => {
     const request = { id: 'r', target, purpose, by: 'anna', reason: 'work', goal: 'hands-off', blocks: ['recovery'] }
-    core.state = { ...core.state, claims: { r: request as unknown as PowerRequest } }
+    core.state = { ...core.state, requests: { r: request as unknown as PowerRequest } }
   }
 
 test('a hung VM is reset once after its timeout, and the budget is persisted first', async () => {
@@ -310,14 +310,14 @@ test('no guest is reset during a power failure, or if it is recovered as a host'
 
 test.for(['pve1', 'web'])('a pause of %s holds back a guest that is itself a host', (target) => {
   const request = { id: 'r', target, purpose: 'operator', goal: 'hands-off', blocks: ['recovery'] }
-  const state = healthySiteState({ claims: { r: request as unknown as PowerRequest } })
+  const state = healthySiteState({ requests: { r: request as unknown as PowerRequest } })
   expect(siteHold(state, { host: 'pve1', guestHost: 'web' }, NOON)?.code).toBe('paused')
 })
 
 test('no guest is reset from the first second on battery, or in a forced dry run', () => {
   const state = healthySiteState()
   const policy = { ...state.policy, ups: { units: [{ name: 'rack' }] } }
-  const upsUnits = { rack: { supply: 'battery', heardAt: NOON } }
+  const upsUnits = { rack: { supply: 'battery', lastReplyAt: NOON } }
   expect(siteHold({ ...state, policy, upsUnits } as unknown as State, { host: 'pve1' }, NOON)?.code).toBe(
     'power-failure',
   )

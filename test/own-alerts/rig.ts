@@ -73,7 +73,7 @@ export class Rig {
   }
 
   plan(part: Partial<PowerOperation>, legs: readonly Partial<OutletProgress>[] = [{}]): Announced {
-    return this.change((draft) => draft.put('intents', 'plan-1', operationOf(this.now, part, legs)))
+    return this.change((draft) => draft.put('operations', 'plan-1', operationOf(this.now, part, legs)))
   }
 
   reload(part: Partial<Policy>): Announced {
@@ -136,14 +136,14 @@ export function operationOf(
     reason: 'pve2 is down, no reply in 3 rounds',
     level: 0,
     epoch: 1,
-    claim: { id: 'claim-1', revision: 1 },
+    request: { id: 'claim-1', revision: 1 },
     mappingHash: 'pve2@1',
-    basis: [],
-    barrier: 'all-off',
+    evidence: [],
+    phase: 'all-off',
     createdAt: now,
     holdMs: 600_000,
     ...part,
-    legs: legs.map((leg) => ({ ref: { device: 'strip', outlet: '1' }, step: 'turning-off', attempts: 1, ...leg })),
+    outlets: legs.map((leg) => ({ ref: { device: 'strip', outlet: '1' }, step: 'turning-off', attempts: 1, ...leg })),
   }
 }
 

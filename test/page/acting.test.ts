@@ -157,7 +157,7 @@ test('an outlet whose host was moved by a reload while the dialog was open is no
   await button(dialog(page), 'Power-cycle').click()
   await shows(dialog(page), /Something changed.*strip\/3/)
   expect(await button(dialog(page), 'Power-cycle').isDisabled()).toBe(true)
-  expect(site().daemon.state().intents).toEqual({})
+  expect(site().daemon.state().operations).toEqual({})
   await moveTo(2)
 })
 
@@ -231,7 +231,7 @@ test('two people who cycle one host at once cut its power once, and one of them 
     outcomes.join('\n'),
   ).toHaveLength(1)
   await site().reports('cycle-done', 'pve3')
-  await expect.poll(() => site().daemon.state().intents).toEqual({})
+  await expect.poll(() => site().daemon.state().operations).toEqual({})
   expect(cutsOf('pve3')).toBe(1)
 })
 

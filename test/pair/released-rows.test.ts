@@ -44,3 +44,9 @@ test('a follower accepts no changes from its own services', () => {
     decideWithMultipleInstances(follower(), { kind: 'service-changes', changes }, NOW).state.disarms,
   ).toHaveProperty(['main/pve1'])
 })
+
+test('a follower has the rows of 3772619 under the current field names', () => {
+  const { disarms, meta } = follower()
+  expect(disarms['main/pve1']).toMatchObject({ permanent: false, mustRearmHa: true, muxModified: false })
+  expect(meta.meta).toMatchObject({ recordsProvenOutlets: true, inheritedPowerOns: {} })
+})

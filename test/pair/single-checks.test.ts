@@ -12,18 +12,25 @@ import { later } from '../../src/core/time.ts'
 import { NOON } from '../faces/clock.ts'
 import { healthySiteState, hostNow, powerCyclingState } from '../faces/situation.ts'
 
-const CYCLE = Object.values(powerCyclingState().intents)[0]!
-const OUTLET = CYCLE.legs[0]!.ref
+const CYCLE = Object.values(powerCyclingState().operations)[0]!
+const OUTLET = CYCLE.outlets[0]!.ref
 const HOUR_MS = 3_600_000
 
 function judged(state: State, isInformed = true) {
-  const debt = { ...OUTLET, intent: CYCLE.id, target: 'pve2', reason: '', offAt: later(NOON, -HOUR_MS), holdMs: 1000 }
+  const debt = {
+    ...OUTLET,
+    operation: CYCLE.id,
+    target: 'pve2',
+    reason: '',
+    offAt: later(NOON, -HOUR_MS),
+    holdMs: 1000,
+  }
   return decideOwnBreadcrumb(state, debt, { isInformed, mayBeLate: false }, NOON)
 }
 
 const during = (changes: Partial<PowerOperation>) => ({
   ...powerCyclingState(),
-  intents: { [CYCLE.id]: { ...CYCLE, mustBeOnBy: later(NOON, -1), ...changes } },
+  operations: { [CYCLE.id]: { ...CYCLE, mustBeOnBy: later(NOON, -1), ...changes } },
 })
 
 test('a former leader leaves the ON to a known leader until it is overdue', () => {
@@ -37,7 +44,7 @@ test('a former leader does not turn on an outlet that another operation holds of
 
 test('a former leader does not turn on an outlet that a person turned off, unless the leader may have lost rows', () => {
   const state = structuredClone(healthySiteState())
-  Object.assign(state.outlets, { [outletKey(OUTLET)]: { personOffSince: NOON } })
+  Object.assign(state.outlets, { [outletKey(OUTLET)]: { manuallyOffSince: NOON } })
   expect(judged(state)).toBe('forget')
   const draft = new Draft(state, NOON)
   draft.putMeta({ forcedDryRun: 'etcd was restored.' })
@@ -71,8 +78,8 @@ test('a successor does not trust its own reading of an outlet that the former le
 
 test('a follower writes none of the rows that a single instance writes at its start', () => {
   const state = decided(healthySiteState(), {})
-  const breadcrumbs = [{ ...OUTLET, intent: 'lost', target: 'pve2', reason: '', offAt: NOON, holdMs: 1000 }]
-  expect(decideWithMultipleInstances(state, { kind: 'marks-found', breadcrumbs }, NOON).state.intents).toEqual({})
+  const breadcrumbs = [{ ...OUTLET, operation: 'lost', target: 'pve2', reason: '', offAt: NOON, holdMs: 1000 }]
+  expect(decideWithMultipleInstances(state, { kind: 'marks-found', breadcrumbs }, NOON).state.operations).toEqual({})
 })
 
 test('a witness reports nothing from an old round, and reports a host alive after one reply from its kernel', () => {

@@ -19,6 +19,6 @@ test('maintenance suspends patching for the guests of that host, and a host upda
   const { state } = decide(healthySiteState(), { kind: 'operator', order }, NOON)
   expect(patchingHeld(state, 'pve1')).toBeUndefined()
   expect(patchingHeld(state, 'pve2')).toBe('pve2 is in maintenance (started by cli:anna, reason: a disk).')
-  const update = { ...Object.values(state.claims)[0], purpose: 'update' } as PowerRequest
-  expect(patchingHeld({ ...state, claims: { update } }, 'pve1')).toContain('is being updated')
+  const update = { ...Object.values(state.requests)[0], purpose: 'update' } as PowerRequest
+  expect(patchingHeld({ ...state, requests: { update } }, 'pve1')).toContain('is being updated')
 })

@@ -22,8 +22,8 @@ export const ALERT_MUTANTS: readonly Mutant[] = [
     name: 'a cycle is announced only after the outlet is off',
     edits: edit(
       `${OWN}operation-conditions.ts`,
-      'for (const { offCommittedAt } of legs) if (offCommittedAt !== undefined)',
-      'for (const { offConfirmedAt } of legs) if (offConfirmedAt !== undefined)',
+      'for (const { offCommittedAt } of outlets) if (offCommittedAt !== undefined)',
+      'for (const { offConfirmedAt } of outlets) if (offConfirmedAt !== undefined)',
     ),
     first: 'alerts: an outage',
   },
@@ -123,7 +123,7 @@ export const ALERT_MUTANTS: readonly Mutant[] = [
     name: 'a failing ON raises no urgent alert',
     edits: edit(
       `${OWN}operation-conditions.ts`,
-      "  if (operation.onFailedTold === true || operation.barrier === 'stuck') return true\n",
+      "  if (operation.onFailureReported === true || operation.phase === 'stuck') return true\n",
       '',
     ),
     first: 'alerts: an ON that fails',

@@ -65,7 +65,7 @@ export class AlertSafety {
       this.#onDisk = new Map(this.firing)
     }
     for (const { command } of offsOf(decision)) this.#cutIsReported(command, after)
-    if (before.intents !== after.intents) this.#forgetEnded(before, after)
+    if (before.operations !== after.operations) this.#forgetEnded(before, after)
     if (before.alerts !== after.alerts) this.#recordsAgree(after)
     this.#hostsAreReported(after, now)
     this.#overdueIsReported(after, now)
@@ -73,7 +73,7 @@ export class AlertSafety {
 
   /** Checks that an OFF that is being sent has already been announced on disk. */
   sent(command: Command): void {
-    const operation = this.#sim.durable.intents[command.intent]
+    const operation = this.#sim.durable.operations[command.operation]
     if (command.op !== 'off' || operation?.kind !== 'cycle' || isDisabled(this.#sim, 'ProxmoxPowerCycle')) return
     const last = this.#sim.inbox.rows.findLast(
       ({ incoming }) => incoming.kind === 'alert' && isAbout(incoming, 'ProxmoxPowerCycle', operation.target),
@@ -125,7 +125,7 @@ export class AlertSafety {
 
   /** Checks that an OFF is announced no later than in the decision that issues it. */
   #cutIsReported(command: Command, after: State): void {
-    const operation = after.intents[command.intent] as PowerOperation
+    const operation = after.operations[command.operation] as PowerOperation
     const { target, kind } = operation
     const key = outletKey(command.ref)
     if (kind === 'off' && !this.#offReported.has(nameOf(target)))
@@ -135,8 +135,8 @@ export class AlertSafety {
   }
 
   #forgetEnded(before: State, after: State): void {
-    for (const { id, target } of Object.values(before.intents)) {
-      if (after.intents[id] !== undefined) continue
+    for (const { id, target } of Object.values(before.operations)) {
+      if (after.operations[id] !== undefined) continue
       this.#offReported.delete(nameOf(target))
       this.#overdueSinceMs.delete(id)
     }
@@ -170,20 +170,20 @@ export class AlertSafety {
 
   /** Checks that the most urgent alert fires for an outlet that the watchdog has left off past its deadline. */
   #overdueIsReported(after: State, now: At): void {
-    for (const operation of Object.values(after.intents)) {
-      const { id, target, barrier, mustBeOnBy, onFailedTold } = operation
-      const turningOn = barrier === 'all-on' || barrier === 'stuck'
+    for (const operation of Object.values(after.operations)) {
+      const { id, target, phase, mustBeOnBy, onFailureReported } = operation
+      const turningOn = phase === 'all-on' || phase === 'stuck'
       const overdue = turningOn && mustBeOnBy !== undefined && reached(mustBeOnBy, now) && this.#hasOff(operation)
       if (!overdue) this.#overdueSinceMs.delete(id)
       else if (!this.#overdueSinceMs.has(id)) this.#overdueSinceMs.set(id, now.monoMs)
       const sinceMs = this.#overdueSinceMs.get(id) ?? now.monoMs
-      const loud = turningOn && (onFailedTold === true || barrier === 'stuck' || now.monoMs - sinceMs > OVERDUE_MS)
+      const loud = turningOn && (onFailureReported === true || phase === 'stuck' || now.monoMs - sinceMs > OVERDUE_MS)
       if (loud && !this.fires('ProxmoxOutletNotOn', target)) this.#fail(`${target} is not on, and nobody was called`)
     }
   }
 
-  #hasOff({ legs }: PowerOperation): boolean {
-    return legs.some(({ ref, offCommittedAt }) => {
+  #hasOff({ outlets }: PowerOperation): boolean {
+    return outlets.some(({ ref, offCommittedAt }) => {
       return offCommittedAt !== undefined && findOutlet(this.#sim.world, ref.device, Number(ref.outlet))?.on === false
     })
   }
@@ -223,7 +223,7 @@ function isInHands(state: State, host: HostPolicy): boolean {
     target === host.name || target === '*' || (target.startsWith('outlet:') && isOutletOf(nameOf(target), host))
   return (
     isOff ||
-    Object.values(state.claims).some(
+    Object.values(state.requests).some(
       ({ target, purpose, goal }) =>
         (goal === 'off' || (goal === 'hands-off' && (purpose === 'maintenance' || purpose === 'update'))) &&
         covers(target),
@@ -243,8 +243,8 @@ function isStoppedInOrder(state: State, host: HostPolicy, now: At): boolean {
 function isDownByUs(state: State, host: HostPolicy, now: At): boolean {
   const grace = state.hosts[host.name]?.bootGraceUntil
   if (grace !== undefined && !reached(grace, now)) return true
-  return Object.values(state.intents).some(
-    ({ target, barrier, legs }) =>
-      barrier !== 'checking' && (target === host.name || legs.some(({ ref }) => isOutletOf(outletKey(ref), host))),
+  return Object.values(state.operations).some(
+    ({ target, phase, outlets }) =>
+      phase !== 'checking' && (target === host.name || outlets.some(({ ref }) => isOutletOf(outletKey(ref), host))),
   )
 }

@@ -142,9 +142,13 @@ export class DeviceQueue {
   }
 
   /** Reports whether the operation that sent an OFF still wants it. */
-  #isWanted({ id, intent: operationId, leg }: Command): boolean {
+  #isWanted({ id, operation: operationId, outletIndex }: Command): boolean {
     const operation = this.#around.operation(operationId)
-    return operation?.aborted === undefined && operation?.legs[leg]?.command === id && operation.barrier === 'all-off'
+    return (
+      operation?.aborted === undefined &&
+      operation?.outlets[outletIndex]?.command === id &&
+      operation.phase === 'all-off'
+    )
   }
 
   /** Switches like a slow fence agent, which can be aborted. */

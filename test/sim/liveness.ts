@@ -88,18 +88,18 @@ function restore(sim: Simulation, setup: Setup, safety: Safety): void {
     sim.order({ by, order: 'maintenance-end', host: name })
     sim.order({ by, order: 'clear-lockout', host: name })
   }
-  for (const request of Object.values(sim.state.claims)) {
+  for (const request of Object.values(sim.state.requests)) {
     if (request.goal !== 'off') continue
     const target = request.target.replace(/^outlet:/, '')
     sim.order({ by, order: 'switch', target, goal: 'on', reason: 'morning', protected: true })
   }
-  for (const { key, personOffSince } of Object.values(sim.state.outlets)) {
-    if (personOffSince === undefined || !safety.orderedOff.has(key)) continue
+  for (const { key, manuallyOffSince } of Object.values(sim.state.outlets)) {
+    if (manuallyOffSince === undefined || !safety.orderedOff.has(key)) continue
     const [strip = '', outlet] = key.split('/')
     act(sim.world, { kind: 'person-switches', strip, outlet: Number(outlet), on: true })
   }
   for (const host of sim.world.hosts) {
-    if (host.state === 'standby' && Object.keys(sim.state.intents).length === 0) {
+    if (host.state === 'standby' && Object.keys(sim.state.operations).length === 0) {
       act(sim.world, { kind: 'press-power-button', host: host.name })
     }
   }
@@ -116,10 +116,10 @@ function owed(sim: Simulation): string[] {
   return [
     ...outletsOff(sim).map((outlet) => `outlet ${outlet} is off`),
     ...sim.world.hosts.filter(({ state: is }) => is !== 'up').map(({ name, state: is }) => `${name} is ${is}`),
-    ...Object.values(state.intents).map(({ target, kind, barrier }) => `the ${kind} of ${target} is ${barrier}`),
+    ...Object.values(state.operations).map(({ target, kind, phase }) => `the ${kind} of ${target} is ${phase}`),
     ...Object.keys(state.commands).map((id) => `command ${id} is left`),
     ...sim.crumbs.map(({ device, outlet }) => `a breadcrumb of ${device}/${outlet} is left`),
-    ...Object.values(state.claims)
+    ...Object.values(state.requests)
       .filter(({ goal }) => goal !== 'hands-off')
       .map(({ id, goal, target }) => `request ${id} (${goal} ${target}) is left`),
   ]

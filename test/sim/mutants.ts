@@ -70,7 +70,7 @@ const KEPT: readonly Mutant[] = [
       {
         file: 'power/arbiter.ts',
         from: "endEarly(draft, operation, 'claim-ended', ",
-        to: "draft.put('intents', operation.id, undefined) || (",
+        to: "draft.put('operations', operation.id, undefined) || (",
       },
     ],
     first: 'the outlet is turned on',
@@ -148,14 +148,14 @@ const KEPT: readonly Mutant[] = [
     name: 'the second supply is left on',
     edits: edit(
       OFF,
-      "if (current.legs.every(({ step, command }) => step === 'off'",
-      "if (current.legs.some(({ step, command }) => step === 'off'",
+      "if (current.outlets.every(({ step, command }) => step === 'off'",
+      "if (current.outlets.some(({ step, command }) => step === 'off'",
     ),
     first: 'two supplies are both verified',
   },
   {
     name: 'the second supply is left off',
-    edits: edit(ON, 'if (current.legs.every(isOutletRestored))', 'if (current.legs.some(isOutletRestored))'),
+    edits: edit(ON, 'if (current.outlets.every(isOutletRestored))', 'if (current.outlets.some(isOutletRestored))'),
     first: 'if one of two supplies',
   },
   {
@@ -214,10 +214,10 @@ const KEPT: readonly Mutant[] = [
     edits: edit(
       'decide.ts',
       '  const names = new Set(',
-      `  for (const operation of Object.values(draft.state.intents)) {
+      `  for (const operation of Object.values(draft.state.operations)) {
     const levels = draft.state.policy.hosts.find(({ name }) => name === operation.target)?.levels ?? []
-    const legs = operation.legs.map((leg, index) => ({ ...leg, ref: levels[operation.level]?.[index] ?? leg.ref }))
-    draft.put('intents', operation.id, { ...operation, legs })
+    const legs = operation.outlets.map((leg, index) => ({ ...leg, ref: levels[operation.level]?.[index] ?? leg.ref }))
+    draft.put('operations', operation.id, { ...operation, outlets: legs })
   }
   const names = new Set(`,
     ),
@@ -233,7 +233,7 @@ const KEPT: readonly Mutant[] = [
     name: 'the last cycle of the budget is refused half way',
     edits: edit(
       'guards/power.ts',
-      "  if (self !== undefined && self.barrier !== 'checking') return undefined\n  if (record.lockout",
+      "  if (self !== undefined && self.phase !== 'checking') return undefined\n  if (record.lockout",
       '  if (record.lockout',
     ),
     first: 'five cycles',
@@ -247,7 +247,7 @@ const KEPT: readonly Mutant[] = [
     name: 'a confirmed OFF cannot land again',
     edits: edit(
       OFF,
-      'offMayLandUntil: later(draft.now, slowestCommandMsOf(draft, operation.legs[index] as OutletProgress)),',
+      'offMayLandUntil: later(draft.now, slowestCommandMsOf(draft, operation.outlets[index] as OutletProgress)),',
       'offMayLandUntil: undefined,',
     ),
     first: 'a duplicated OFF that lands',
@@ -270,7 +270,7 @@ const KEPT: readonly Mutant[] = [
     name: 'a breadcrumb overrides a manual OFF',
     edits: edit(
       'restart.ts',
-      'if (record?.offOnPurpose !== undefined || record?.personOffSince !== undefined) return true',
+      'if (record?.offOnPurpose !== undefined || record?.manuallyOffSince !== undefined) return true',
       '',
     ),
     first: 'a breadcrumb whose outlet a person',
@@ -287,7 +287,7 @@ const KEPT: readonly Mutant[] = [
   },
   {
     name: 'a manual ON is undone',
-    edits: edit('power/outlets.ts', '    endRequest(draft, before.offOnPurpose.claim)\n', ''),
+    edits: edit('power/outlets.ts', '    endRequest(draft, before.offOnPurpose.request)\n', ''),
     first: 'a manual ON ends an operator’s',
   },
   {
@@ -323,7 +323,7 @@ const KEPT: readonly Mutant[] = [
     name: 'a taken-over cycle comes back',
     edits: edit(
       'power/arbiter.ts',
-      "  if (draft.state.claims[operation.claim.id]?.goal === 'cycle') endRequest(draft, operation.claim.id)\n",
+      "  if (draft.state.requests[operation.request.id]?.goal === 'cycle') endRequest(draft, operation.request.id)\n",
       '',
     ),
     first: 'a cycle does not resume after',

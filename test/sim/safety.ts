@@ -87,7 +87,7 @@ export class Safety implements Watch {
     this.#answers.clear()
     // An operation that never reached the disk is lost with the process, and its id may be reused.
     for (const id of this.#operations.keys())
-      if (this.#sim.durable.intents[id] === undefined) this.#operations.delete(id)
+      if (this.#sim.durable.operations[id] === undefined) this.#operations.delete(id)
     for (const operation of this.#operations.values()) {
       if (!sameBoot) operation.offSentMs.clear()
       operation.identifiedMs.clear()
@@ -113,7 +113,7 @@ export class Safety implements Watch {
       const { device, outlet } = command.ref
       if (input.result.identity !== undefined) {
         this.#identity(device, input.result.identity.deviceId)
-        this.#operations.get(command.intent)?.identifiedMs.set(device, now.monoMs)
+        this.#operations.get(command.operation)?.identifiedMs.set(device, now.monoMs)
       }
       if (input.result.reading !== undefined) this.#read(device, outlet, input.result.reading, command.op, now)
     }
@@ -137,15 +137,15 @@ export class Safety implements Watch {
   decided(before: State, decision: Decision, after: State, _input: Input, now: At): void {
     if (this.#sim.meter.busiestSecond > MAX_DECISIONS_PER_SECOND)
       this.fail('a busy loop: too many decisions in one second')
-    for (const operation of Object.values(after.intents)) {
-      this.#operation(operation, before.intents[operation.id], now)
-      if (operation.kind === 'off') for (const { ref } of operation.legs) this.orderedOff.add(outletKey(ref))
+    for (const operation of Object.values(after.operations)) {
+      this.#operation(operation, before.operations[operation.id], now)
+      if (operation.kind === 'off') for (const { ref } of operation.outlets) this.orderedOff.add(outletKey(ref))
     }
     if (after.outlets !== before.outlets) {
       for (const { key, offOnPurpose } of Object.values(after.outlets)) if (offOnPurpose) this.orderedOff.add(key)
     }
-    for (const operation of Object.values(before.intents))
-      if (after.intents[operation.id] === undefined) this.#ended(operation, after, now)
+    for (const operation of Object.values(before.operations))
+      if (after.operations[operation.id] === undefined) this.#ended(operation, after, now)
     for (const { name } of this.#sim.policy.hosts) {
       const sinceMs = this.ledger.heard.get(name)?.healthySinceMs ?? 0
       if (sinceMs !== 0 && now.monoMs - sinceMs >= this.#sim.policy.clearAfterHealthyMs) this.#cycles.delete(name)
@@ -155,7 +155,7 @@ export class Safety implements Watch {
     }
     for (const effect of decision.effects) {
       if (effect.kind !== 'command') continue
-      const operation = after.intents[effect.command.intent]
+      const operation = after.operations[effect.command.operation]
       if (operation === undefined) this.fail(`${effect.command.op} is sent for a power operation that is not there`)
       this.#commands.set(effect.command.id, effect.command)
       if (effect.command.op === 'off') this.#off(effect.command, operation, before, after, now)
@@ -168,14 +168,14 @@ export class Safety implements Watch {
   /** Checks a command as it is sent. It must already be on disk. */
   sent(command: Command, now: At): void {
     this.alerts.sent(command)
-    const tracked = this.#operations.get(command.intent)
+    const tracked = this.#operations.get(command.operation)
     if (command.op !== 'off' && command.op !== 'arm') return
     const durable = this.#sim.durable
     if (durable.commands[command.id] === undefined)
       this.fail(`the ${command.op} of ${outletKey(command.ref)} left before its commit`)
     if (command.op !== 'off') return
-    const operation = durable.intents[command.intent]
-    if (operation?.legs[command.leg]?.offCommittedAt === undefined)
+    const operation = durable.operations[command.operation]
+    if (operation?.outlets[command.outletIndex]?.offCommittedAt === undefined)
       this.fail('an OFF left whose operation does not owe its ON on disk')
     if (operation.kind === 'cycle' && operation.mustBeOnBy === undefined)
       this.fail('an OFF left without a durable mustBeOnBy')
@@ -202,10 +202,10 @@ export class Safety implements Watch {
   #operation(operation: PowerOperation, before: PowerOperation | undefined, now: At): void {
     let tracked = this.#operations.get(operation.id)
     if (tracked === undefined) {
-      const honoured = operation.basis[0] === 'a file outside the database records that the outlet was turned off'
+      const honoured = operation.evidence[0] === 'a file outside the database records that the outlet was turned off'
       tracked = {
         target: operation.target,
-        refs: operation.legs.map(({ ref }) => outletKey(ref)),
+        refs: operation.outlets.map(({ ref }) => outletKey(ref)),
         seenAtMs: now.monoMs,
         offSentMs: new Map(),
         identifiedMs: new Map(),
@@ -214,10 +214,10 @@ export class Safety implements Watch {
       this.#operations.set(operation.id, tracked)
       if (!honoured && operation.purpose === 'recovery') this.#operationIsMapped(operation)
     }
-    const turningOn = operation.barrier === 'all-on' || operation.barrier === 'stuck'
+    const turningOn = operation.phase === 'all-on' || operation.phase === 'stuck'
     if (!turningOn) delete tracked.turningOnMs
     else if (tracked.turningOnMs === undefined) tracked.turningOnMs = now.monoMs
-    if (operation.barrier === 'holding' && before !== undefined && before.barrier === 'all-off')
+    if (operation.phase === 'holding' && before !== undefined && before.phase === 'all-off')
       this.#allOff(operation, tracked)
   }
 
@@ -225,7 +225,7 @@ export class Safety implements Watch {
     const host = this.#host(operation.target)
     if (host === undefined || host.levels.length === 0)
       this.fail(`a operation for ${operation.target}, which is not mapped`)
-    const keys = operation.legs.map(({ ref }) => outletKey(ref)).join()
+    const keys = operation.outlets.map(({ ref }) => outletKey(ref)).join()
     if (!host.levels.some((level) => level.map(outletKey).join() === keys))
       this.fail(`the operation for ${operation.target} is not its mapping`)
   }
@@ -235,7 +235,7 @@ export class Safety implements Watch {
   }
 
   #allOff(operation: PowerOperation, tracked: Operation): void {
-    for (const { ref, offConfirmedAt } of operation.legs) {
+    for (const { ref, offConfirmedAt } of operation.outlets) {
       // This OFF was confirmed before the machine rebooted.
       if (offConfirmedAt !== undefined && offConfirmedAt.bootId !== this.#bootId) continue
       const key = outletKey(ref)
@@ -248,14 +248,14 @@ export class Safety implements Watch {
   }
 
   #ended(operation: PowerOperation, after: State, now: At): void {
-    if (operation.legs.some(({ offCommittedAt }) => offCommittedAt !== undefined))
+    if (operation.outlets.some(({ offCommittedAt }) => offCommittedAt !== undefined))
       this.#operationEndedMs.set(operation.target, now.monoMs)
-    if (operation.kind === 'off' && operation.barrier === 'holding' && operation.aborted === undefined) {
-      for (const { ref } of operation.legs) this.#noTimer(ref, after)
+    if (operation.kind === 'off' && operation.phase === 'holding' && operation.aborted === undefined) {
+      for (const { ref } of operation.outlets) this.#noTimer(ref, after)
       return
     }
-    if (operation.barrier !== 'all-on' && operation.barrier !== 'stuck') return
-    for (const { ref } of operation.legs) {
+    if (operation.phase !== 'all-on' && operation.phase !== 'stuck') return
+    for (const { ref } of operation.outlets) {
       const seen = this.#answers.get(outletKey(ref))
       const owed = this.#operations.get(operation.id)?.offSentMs.has(outletKey(ref)) === true || operation.kind === 'on'
       if (!owed) continue
@@ -276,7 +276,7 @@ export class Safety implements Watch {
     const key = outletKey(command.ref)
     const tracked = this.#operations.get(operation.id) as Operation
     const what = `the OFF of ${key} for ${operation.target}`
-    if (tracked.seenAtMs === now.monoMs && before.intents[operation.id] === undefined)
+    if (tracked.seenAtMs === now.monoMs && before.operations[operation.id] === undefined)
       this.fail(`${what} left in the decision that planned it`)
     if (!tracked.refs.includes(key)) this.fail(`${what}: not an outlet of its operation`)
     if (operation.overridesProtected !== true && this.#isProtected(command.ref))
@@ -285,11 +285,11 @@ export class Safety implements Watch {
       this.fail(`${what}: not the pinned device`)
     if ((tracked.identifiedMs.get(command.ref.device) ?? -1) < 0)
       this.fail(`${what}: the device was not asked who it is`)
-    const mine = new Set(operation.legs.map(({ ref }) => ref.device))
-    for (const other of Object.values(after.intents)) {
-      if (other.id === operation.id || other.barrier === 'checking') continue
-      const near = other.legs.some(({ ref }) => mine.has(ref.device))
-      const settled = other.barrier === 'stuck' || (other.kind === 'off' && other.barrier === 'holding')
+    const mine = new Set(operation.outlets.map(({ ref }) => ref.device))
+    for (const other of Object.values(after.operations)) {
+      if (other.id === operation.id || other.phase === 'checking') continue
+      const near = other.outlets.some(({ ref }) => mine.has(ref.device))
+      const settled = other.phase === 'stuck' || (other.kind === 'off' && other.phase === 'holding')
       if (!settled || near) this.fail(`${what}, while ${other.target} is being switched`)
     }
     const seen = this.#readings.get(key)
@@ -325,7 +325,7 @@ export class Safety implements Watch {
     if (this.ledger.referencesSaid !== true) this.fail(`${what} while no reference answers`)
     if (now.monoMs - this.ledger.graceFromMs < policy.startupGraceMs) this.fail(`${what} within the start-up grace`)
     if (after.roundNow.now?.storeOk === false) this.fail(`${what} while the state cannot be written`)
-    for (const request of Object.values(after.claims)) {
+    for (const request of Object.values(after.requests)) {
       if (
         request.goal === 'hands-off' &&
         (request.target === '*' || request.target === host.name) &&
@@ -343,7 +343,7 @@ export class Safety implements Watch {
     const { policy } = this.#sim
     // A host is expected not to respond if it was taken over, given up, shut down cleanly, or has no power.
     const isTaken = (name: string) =>
-      Object.values(after.claims).some(({ target, goal, purpose }) => {
+      Object.values(after.requests).some(({ target, goal, purpose }) => {
         const isAbout = target === name || target === '*'
         return isAbout && (goal === 'off' || (goal === 'hands-off' && purpose !== 'operator')) && purpose !== 'recovery'
       })
@@ -354,7 +354,7 @@ export class Safety implements Watch {
       Object.values(after.outlets).some(({ offOnPurpose }) => offOnPurpose?.target === name) ||
       (levels[0] ?? []).some((ref) => {
         const record = after.outlets[outletKey(ref)]
-        return record?.offOnPurpose !== undefined || record?.personOffSince !== undefined
+        return record?.offOnPurpose !== undefined || record?.manuallyOffSince !== undefined
       })
     const names = this.ledger.notAlive(policy, host.cluster, off)
     const count = policy.hosts.filter(({ cluster }) => cluster === host.cluster).length
@@ -376,7 +376,7 @@ export class Safety implements Watch {
       this.fail(`${what}: the device was not asked who it is`)
     }
     if (operation.purpose === 'operator' || tracked.honoured) return
-    const leg = operation.legs[command.leg]
+    const leg = operation.outlets[command.outletIndex]
     if (leg?.offCommittedAt === undefined) this.fail(`${what}: we had not turned it off`)
   }
 
@@ -403,7 +403,7 @@ export class Safety implements Watch {
 
 function isExcused(state: State, host: HostPolicy): boolean {
   return (
-    Object.values(state.intents).some(({ target, barrier }) => target === host.name && barrier !== 'checking') ||
+    Object.values(state.operations).some(({ target, phase }) => target === host.name && phase !== 'checking') ||
     Object.values(state.outlets).some(({ offOnPurpose }) => offOnPurpose?.target === host.name) ||
     host.levels.flat().some((ref) => state.outlets[outletKey(ref)]?.offOnPurpose !== undefined)
   )

@@ -307,7 +307,7 @@ export class Simulation extends Onlooker {
           break
         case 'breadcrumb-remove':
           if (this.crumbs.length > 0)
-            this.crumbs = this.crumbs.filter(({ intent: operation }) => operation !== effect.intent)
+            this.crumbs = this.crumbs.filter(({ operation }) => operation !== effect.operation)
           break
         case 'answer':
           if (!this.#quiet) this.answers.push(effect)
@@ -325,20 +325,20 @@ export class Simulation extends Onlooker {
       const result = { outcome: 'not-sent', code, sentence } as const
       return this.#soon(0, () => this.deliver({ kind: 'command-result', command: command.id, result }))
     }
-    const operation = this.#state?.intents[command.intent]
+    const operation = this.#state?.operations[command.operation]
     if (command.op === 'off' && operation?.kind === 'cycle')
       this.#leaveCrumb(command, operation.reason, operation.holdMs)
     queue.send(command)
   }
 
-  #leaveCrumb({ intent: operation, ref }: Command, reason: string, holdMs: number): void {
+  #leaveCrumb({ operation, ref }: Command, reason: string, holdMs: number): void {
     const known = this.crumbs.some(
-      (crumb) => crumb.intent === operation && crumb.outlet === ref.outlet && crumb.device === ref.device,
+      (crumb) => crumb.operation === operation && crumb.outlet === ref.outlet && crumb.device === ref.device,
     )
     if (known) return
-    const target = this.#state?.intents[operation]?.target ?? operation
+    const target = this.#state?.operations[operation]?.target ?? operation
     const deviceId = this.#state?.pins[ref.device]?.deviceId
-    const crumb = { intent: operation, target, ...ref, reason, offAt: this.now(), holdMs }
+    const crumb = { operation, target, ...ref, reason, offAt: this.now(), holdMs }
     this.crumbs = [...this.crumbs, deviceId === undefined ? crumb : { ...crumb, deviceId }]
   }
 
@@ -401,7 +401,7 @@ export class Simulation extends Onlooker {
       afterAnyway: (ms, run) => this.#timeline.add(this.nowMs + ms, 0, run),
       deliver: (input) => this.deliver(input),
       sent: (command) => this.#watch.sent?.(command, this.now()),
-      operation: (id) => this.#state?.intents[id],
+      operation: (id) => this.#state?.operations[id],
       pollDelayMs: this.pollDelayMs,
     }
     return new DeviceQueue(name, backend, around)

@@ -27,7 +27,9 @@ async function showPlan(cli: Cli, file: string, { json }: { readonly json?: bool
   const result = previewNextDecision(parsed.situation)
   if (json === true) {
     const { withBothNames } = await import('../../api/former-names.ts')
-    cli.terminal.out(JSON.stringify(withBothNames('plan --json', result), null, 2))
+    // The events have both names in either list, as they do in the event stream.
+    const tells = result.tells.map((event) => withBothNames('stream', event))
+    cli.terminal.out(JSON.stringify(withBothNames('plan --json', { ...result, tells }), null, 2))
     return 'ok'
   }
   const { renderPlan } = await import('../render/plan.ts')

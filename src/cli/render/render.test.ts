@@ -88,10 +88,10 @@ function trouble(): State {
       pve4: hostNow('pve4', 'wedged', 0),
     },
     outlets: {
-      'strip/3': { key: 'strip/3', personOffSince: ago(26 * HOUR) },
-      'strip/5': { key: 'strip/5', offOnPurpose: { claim: 'c', target: 'pve4', by: 'cli:anna', at: ago(MINUTE) } },
+      'strip/3': { key: 'strip/3', manuallyOffSince: ago(26 * HOUR) },
+      'strip/5': { key: 'strip/5', offOnPurpose: { request: 'c', target: 'pve4', by: 'cli:anna', at: ago(MINUTE) } },
     },
-    claims: {
+    requests: {
       c: {
         id: 'c',
         revision: 1,

@@ -269,7 +269,7 @@ test('HA that reports its fencing state can be disarmed, regardless of the relea
   const each = await site([release])
   await settled(each, ['pve1'])
   await until(each, () => each.watch.views().views.pve1?.version !== undefined)
-  expect(await each.watch.act({ do: 'quiet-ha', way: 'disarm', mode: 'freeze' })).toEqual({
+  expect(await each.watch.act({ do: 'quiet-ha', method: 'disarm', mode: 'freeze' })).toEqual({
     ok: true,
     value: undefined,
   })
@@ -288,7 +288,7 @@ test('calls that an older version does not support fail only their own sections'
   const view = each.watch.views().views.pve1
   expect(view?.errors.qdevice?.code).toBe('not-supported')
   expect(view?.ha?.value).toMatchObject({ quorate: true, nodeStates: {} })
-  expect(await each.watch.act({ do: 'quiet-ha', way: 'disarm', mode: 'freeze' })).toMatchObject({
+  expect(await each.watch.act({ do: 'quiet-ha', method: 'disarm', mode: 'freeze' })).toMatchObject({
     ok: false,
     code: 'not-supported',
     sentence: expect.stringMatching(/5\.1\.3 or later, which pve1 \(Proxmox VE 7\.4-17\) does not have/),

@@ -17,12 +17,12 @@ export function sendAttempt(
   before: Attempt,
   limitMs: number,
   effectOf: (id: string) => Effect,
-): Attempt & { readonly errand: string } {
+): Attempt & { readonly actionId: string } {
   const id = draft.newId('action')
   draft.effect(effectOf(id))
   const lostAt = later(draft.now, limitMs + LOST_AFTER_MS)
   draft.wakeBy(lostAt)
-  return { attempts: before.attempts + 1, errand: id, askedAt: draft.now, lostAt }
+  return { attempts: before.attempts + 1, actionId: id, askedAt: draft.now, lostAt }
 }
 
 /** Sends an action of the power failure plan. */
@@ -44,12 +44,12 @@ export function endAttempt(
 }
 
 /** Reports whether the action may be sent now: none is in flight, or it was lost, and the backoff has passed. */
-export function mayRetry(draft: Draft, { errand, lostAt, nextAt }: Attempt): boolean {
-  if (errand !== undefined) return lostAt !== undefined && draft.hasReached(lostAt)
+export function mayRetry(draft: Draft, { actionId, lostAt, nextAt }: Attempt): boolean {
+  if (actionId !== undefined) return lostAt !== undefined && draft.hasReached(lostAt)
   return nextAt === undefined || draft.hasReached(nextAt)
 }
 
 /** Reports whether an action was sent, has no result yet, and may still get one. */
 export function isInFlight(draft: Draft, attempt: Attempt): boolean {
-  return attempt.errand !== undefined && !mayRetry(draft, attempt)
+  return attempt.actionId !== undefined && !mayRetry(draft, attempt)
 }

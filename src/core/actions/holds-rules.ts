@@ -174,7 +174,7 @@ export const anyHostUpdateRule: HoldRule = {
   code: 'updating',
   when: 'A rolling update is in progress on any host.',
   check(state) {
-    const update = Object.values(state.claims).find(({ purpose }) => purpose === 'update')
+    const update = Object.values(state.requests).find(({ purpose }) => purpose === 'update')
     return update && `Host ${update.target} is being ${activeUpdateRun(state)?.isProof ? 'tested' : 'updated'}.`
   },
 }

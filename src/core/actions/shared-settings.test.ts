@@ -11,12 +11,14 @@ const outage = (phase: string, progress?: object, step = 'running') => ({
 const update = (marks: object) => ({
   updateRuns: { one: { hosts: [{ host: 'pve1', cluster: 'home', step: 'rebooting', ...marks }] } },
 })
-const disarm = (more = {}) => ({ disarms: { 'home/pve2': disarmRowFixture({ node: 'pve2', haAsked: true, ...more }) } })
+const disarm = (more = {}) => ({
+  disarms: { 'home/pve2': disarmRowFixture({ node: 'pve2', mustRearmHa: true, ...more }) },
+})
 const stateOf = (...parts: object[]): State =>
   Object.assign({ disarms: {}, powerOutages: {}, updateRuns: {} }, ...parts)
 
-const QUIET = { ha: 'quiet', haWay: 'disarm', ceph: 'set' }
-const RELEASED = { haRelease: { way: 'disarm' } }
+const QUIET = { ha: 'quiet', haMethod: 'disarm', ceph: 'set' }
+const RELEASED = { haRelease: { method: 'disarm' } }
 
 test.each<[string, SharedSetting, string, State, string]>([
   ['the last owner undoes it', 'ha-disarmed', 'ups', stateOf(outage('returning', QUIET)), 'undo'],
@@ -66,7 +68,7 @@ test.each<[string, SharedSetting, string, State, string]>([
 })
 
 test('a setting that no feature has applied has no owner that would undo it', () => {
-  const state = stateOf(outage('on-battery', { ha: 'free', ceph: 'clear' }), disarm({ haAsked: false }), update({}))
+  const state = stateOf(outage('on-battery', { ha: 'free', ceph: 'clear' }), disarm({ mustRearmHa: false }), update({}))
   for (const setting of ['ha-disarmed', 'ha-maintenance', 'noout'] as const) {
     expect(settingOwnersOf(state, 'home', setting).filter(({ undoes }) => undoes)).toEqual([])
   }

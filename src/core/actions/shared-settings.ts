@@ -63,7 +63,7 @@ export function decideSettingRelease(others: readonly SettingOwner[]): {
 
 function disarmsAsSettingOwners({ disarms }: State, cluster: string): readonly SettingOwner[] {
   return Object.values(disarms)
-    .filter((row) => row.cluster === cluster && row.haAsked)
+    .filter((row) => row.cluster === cluster && row.mustRearmHa)
     .map(({ node, goal, askedAt, mode }) => ({
       id: `disarm/${node}`,
       reason: `work on ${node}`,
@@ -81,10 +81,10 @@ function disarmsAsSettingOwners({ disarms }: State, cluster: string): readonly S
 function powerPlanAsSettingOwner(state: State, cluster: string, setting: SharedSetting): SettingOwner | undefined {
   const outage = activePowerOutage(state)
   if (outage === undefined || setting === 'ha-maintenance') return undefined
-  const { ha, haWay, ceph = 'clear' } = outage.clusters[cluster] ?? {}
+  const { ha, haMethod, ceph = 'clear' } = outage.clusters[cluster] ?? {}
   const about = { id: 'ups', reason: 'the power failure', needs: planNeedsHaDisarmed(state, cluster) }
   if (setting === 'noout') return { ...about, undoes: ceph !== 'clear', isUndoing: ceph === 'clearing' }
-  const undoes = haWay === 'disarm' && ha !== 'rearmed' && ha !== 'free'
+  const undoes = haMethod === 'disarm' && ha !== 'rearmed' && ha !== 'free'
   return { ...about, undoes, isUndoing: undoes && ha === 'arming', mode: 'ignore' }
 }
 
@@ -99,7 +99,7 @@ function updateAsSettingOwner(state: State, cluster: string, setting: SharedSett
     // clear that flag.
     return { ...about, needs: isSet && host.step !== 'returning-guests', undoes: isSet }
   }
-  if (host.haRelease?.way !== 'disarm') return undefined
+  if (host.haRelease?.method !== 'disarm') return undefined
   const isUndoing = host.haRelease.isUndoing === true
   return { ...about, needs: !isUndoing, undoes: true, isUndoing, mode: 'ignore' }
 }

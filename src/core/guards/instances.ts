@@ -15,9 +15,9 @@ export const instanceGuards: readonly Guard[] = [
 ]
 
 function checkFormerLeader({ state, host, self, now }: GuardContext): string | undefined {
-  const { inheritedDebts = {} } = metaOf(state)
+  const { inheritedPowerOns = {} } = metaOf(state)
   for (const key of allOutlets(host).map(outletKey)) {
-    const debt = inheritedDebts[key]
+    const debt = inheritedPowerOns[key]
     if (debt === undefined) continue
     // Even if the outlet is on now, the former leader may have turned it off and on again in the meantime.
     if (self?.id === debt.operation && self.kind === 'cycle') {

@@ -19,7 +19,7 @@ export const operatorRequestGuards: readonly Guard[] = [
  */
 function checkRequestAge({ state, self, now }: GuardContext): string | undefined {
   if (self === undefined) return undefined
-  const madeAt = state.claims[self.claim.id]?.madeAt ?? self.createdAt
+  const madeAt = state.requests[self.request.id]?.madeAt ?? self.createdAt
   const ms = sinceMs(state, madeAt, now)
   if (ms <= MAX_OPERATOR_REQUEST_AGE_MS) return undefined
   return `The power cut was requested ${durationText(ms)} ago and could not be carried out in time. Repeat the request if you still want it.`

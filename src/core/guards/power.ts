@@ -115,13 +115,13 @@ function checkDeviceReachable({ state, host, self }: GuardContext): string | und
  */
 function checkCycleInFlight({ state, now, host, self, purpose }: GuardContext): string | undefined {
   const isStart = purpose === 'ups' && activePowerOutage(state)?.hosts[host.name]?.offAt !== undefined
-  for (const operation of operationsIn(state.intents)) {
+  for (const operation of operationsIn(state.operations)) {
     if (operation.id === self?.id) continue
     if (isStart && allowsConcurrentStart(operation, allOutlets(host))) continue
     if (hasFinishedCutting(operation) && !sharesDevice(operation, allOutlets(host))) continue
     return `The ${OPERATION_NAMES[operation.kind]} of ${operation.target} is in progress, and only one host can be switched at a time.`
   }
-  if (isStart || purpose === 'operator' || (self !== undefined && self.barrier !== 'checking')) return undefined
+  if (isStart || purpose === 'operator' || (self !== undefined && self.phase !== 'checking')) return undefined
   const ended = metaOf(state).lastCycleEndedAt
   if (ended === undefined) return undefined
   const leftMs = state.policy.cycleSpacingMs - sinceMs(state, ended, now)
@@ -134,11 +134,11 @@ function checkCycleInFlight({ state, now, host, self, purpose }: GuardContext): 
  * device, or on the same device once it has accepted the ON.
  */
 export function allowsConcurrentStart(
-  { barrier, aborted, legs }: PowerOperation,
+  { phase, aborted, outlets }: PowerOperation,
   refs: readonly { device: string }[],
 ): boolean {
-  if (barrier !== 'all-on' || aborted !== undefined) return false
-  const own = legs.filter(({ ref }) => refs.some(({ device }) => device === ref.device))
+  if (phase !== 'all-on' || aborted !== undefined) return false
+  const own = outlets.filter(({ ref }) => refs.some(({ device }) => device === ref.device))
   return own.every(({ step }) => step === 'settling' || step === 'on')
 }
 
@@ -146,12 +146,12 @@ export function allowsConcurrentStart(
  * Reports whether an operation will cut no more power but may remain unfinished, because turning the outlet on keeps
  * failing or a device timer still has to be disarmed.
  */
-function hasFinishedCutting({ barrier, kind }: PowerOperation): boolean {
-  return barrier === 'stuck' || (kind === 'off' && barrier === 'holding')
+function hasFinishedCutting({ phase, kind }: PowerOperation): boolean {
+  return phase === 'stuck' || (kind === 'off' && phase === 'holding')
 }
 
 function sharesDevice(operation: PowerOperation, refs: readonly { readonly device: string }[]): boolean {
-  return operation.legs.some(({ ref }) => refs.some(({ device }) => device === ref.device))
+  return operation.outlets.some(({ ref }) => refs.some(({ device }) => device === ref.device))
 }
 
 function checkMappingSuspect({ record }: GuardContext): string | undefined {
@@ -181,7 +181,7 @@ function checkSwitchedOff({ state, host }: GuardContext): string | undefined {
     const outlet = state.outlets[outletKey(ref)]
     if (outlet?.offOnPurpose !== undefined)
       return `Outlet ${outletKey(ref)} is off at the request of ${outlet.offOnPurpose.by}.`
-    if (outlet?.personOffSince !== undefined) {
+    if (outlet?.manuallyOffSince !== undefined) {
       const advice = outlet.tripped === undefined ? 'Turn it on when you are done.' : 'Check the device and its load.'
       return `Outlet ${outletKey(ref)} was turned off ${turnedOffBy(outlet)}. ${advice}`
     }
@@ -216,7 +216,7 @@ export function countCyclesInLastDay(state: State, record: HostRecord, now: At):
  */
 function checkCycleLimit({ state, now, record, self }: GuardContext): string | undefined {
   // A power cycle that has begun is already included in the count, so it is not checked against the limit again.
-  if (self !== undefined && self.barrier !== 'checking') return undefined
+  if (self !== undefined && self.phase !== 'checking') return undefined
   if (record.lockout !== undefined) return record.lockout.sentence
   const { maxCyclesPerOutage, maxCyclesPerDay } = state.policy
   const cycles = record.outage?.cycles ?? 0

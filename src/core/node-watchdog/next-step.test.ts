@@ -21,7 +21,7 @@ const released = { armed: 'disarmed', holding: [] } as const
 const PVE2 = { id: 'disarm/pve2', reason: 'work on pve2', needs: true, undoes: true }
 const closed = { holders: [], units: maskedMuxUnit(0), devices: [], modules: [], deviceNode: false }
 const softdogLeft = { holders: [], units: maskedMuxUnit(0), devices: [{ name: 'watchdog0', state: 'inactive' }] }
-const good = (more: Partial<DisarmRow> = {}) => disarmRowFixture({ forGood: true, ...more })
+const good = (more: Partial<DisarmRow> = {}) => disarmRowFixture({ permanent: true, ...more })
 const after = (ms: number) => ({ now: later(NOW, ms) })
 
 const TABLE: readonly [string, DisarmRow, DisarmObservation, DisarmStep['do'] | string][] = [
@@ -41,38 +41,38 @@ const TABLE: readonly [string, DisarmRow, DisarmObservation, DisarmStep['do'] | 
   ],
   [
     'it is waited for',
-    disarmRowFixture({ haAsked: true, askedAt: NOW }),
+    disarmRowFixture({ mustRearmHa: true, askedAt: NOW }),
     disarmObservationFixture({ armed: 'disarming' }),
     'wait',
   ],
   [
     'each LRM has to let go',
-    disarmRowFixture({ haAsked: true }),
+    disarmRowFixture({ mustRearmHa: true }),
     disarmObservationFixture({ armed: 'disarmed', holding: ['pve2'] }),
     'wait',
   ],
   [
     'a view without quorum proves nothing',
-    disarmRowFixture({ haAsked: true }),
+    disarmRowFixture({ mustRearmHa: true }),
     disarmObservationFixture({ ...released, trusted: false }),
     'wait',
   ],
   [
     'a request that was lost is made again',
-    disarmRowFixture({ haAsked: true, askedAt: NOW }),
+    disarmRowFixture({ mustRearmHa: true, askedAt: NOW }),
     disarmObservationFixture(after(31_000)),
     'disarm-ha',
   ],
-  ['it is disarmed', disarmRowFixture({ haAsked: true }), disarmObservationFixture(released), 'settle'],
+  ['it is disarmed', disarmRowFixture({ mustRearmHa: true }), disarmObservationFixture(released), 'settle'],
   [
     'HA never lets go',
-    disarmRowFixture({ haAsked: true }),
+    disarmRowFixture({ mustRearmHa: true }),
     disarmObservationFixture({ armed: 'disarming', ...after(901_000) }),
     'turn-back',
   ],
   [
     'it stays as it is',
-    disarmRowFixture({ haAsked: true, settledAt: NOW }),
+    disarmRowFixture({ mustRearmHa: true, settledAt: NOW }),
     disarmObservationFixture(released),
     'wait',
   ],
@@ -109,40 +109,40 @@ const TABLE: readonly [string, DisarmRow, DisarmObservation, DisarmStep['do'] | 
   ],
 
   ['for good: HA first', good(), disarmObservationFixture(looked()), 'disarm-ha'],
-  ['for good: a look before anything', good({ haAsked: true }), disarmObservationFixture(released), 'look'],
+  ['for good: a look before anything', good({ mustRearmHa: true }), disarmObservationFixture(released), 'look'],
   [
     'for good: an old look is none',
-    good({ haAsked: true }),
+    good({ mustRearmHa: true }),
     disarmObservationFixture({ ...released, ...looked(nodeFactsFixture(), 16_000) }),
     'look',
   ],
   [
     'for good: clients',
-    good({ haAsked: true }),
+    good({ mustRearmHa: true }),
     disarmObservationFixture({ ...released, ...looked(nodeFactsFixture({ marker: true })) }),
     'wait',
   ],
   [
     'for good: masked first',
-    good({ haAsked: true }),
+    good({ mustRearmHa: true }),
     disarmObservationFixture({ ...released, ...looked() }),
     'act mask-mux',
   ],
   [
     'for good: then stopped',
-    good({ haAsked: true, muxTouched: true }),
+    good({ mustRearmHa: true, muxModified: true }),
     disarmObservationFixture({ ...released, ...looked(nodeFactsFixture({ units: maskedMuxUnit(77) })) }),
     'act stop-mux',
   ],
   [
     'for good: then softdog goes',
-    good({ haAsked: true, muxTouched: true }),
+    good({ mustRearmHa: true, muxModified: true }),
     disarmObservationFixture({ ...released, ...looked(nodeFactsFixture(softdogLeft)) }),
     'act unload-softdog',
   ],
   [
     'for good: closed and removed',
-    good({ haAsked: true, muxTouched: true }),
+    good({ mustRearmHa: true, muxModified: true }),
     disarmObservationFixture({ ...released, ...looked(nodeFactsFixture(closed)) }),
     'settle',
   ],
@@ -197,50 +197,50 @@ const TABLE: readonly [string, DisarmRow, DisarmObservation, DisarmStep['do'] | 
 
   [
     'armed again: HA is asked',
-    disarmRowFixture({ goal: 'armed', haAsked: true }),
+    disarmRowFixture({ goal: 'armed', mustRearmHa: true }),
     disarmObservationFixture(released),
     'arm-ha',
   ],
   [
     'armed again: asked blindly, too',
-    disarmRowFixture({ goal: 'armed', haAsked: true }),
+    disarmRowFixture({ goal: 'armed', mustRearmHa: true }),
     disarmObservationFixture({ trusted: false }),
     'arm-ha',
   ],
   [
     'armed again: not at once again',
-    disarmRowFixture({ goal: 'armed', haAsked: true, askedAt: NOW }),
+    disarmRowFixture({ goal: 'armed', mustRearmHa: true, askedAt: NOW }),
     disarmObservationFixture(released),
     'wait',
   ],
   [
     'armed again: it is',
-    disarmRowFixture({ goal: 'armed', haAsked: true, askedAt: NOW }),
+    disarmRowFixture({ goal: 'armed', mustRearmHa: true, askedAt: NOW }),
     disarmObservationFixture(),
     'forget',
   ],
   [
     'armed again: others want it so',
-    disarmRowFixture({ goal: 'armed', haAsked: true }),
+    disarmRowFixture({ goal: 'armed', mustRearmHa: true }),
     disarmObservationFixture({ ...released, owners: [PVE2] }),
     'forget',
   ],
   ['armed again: nothing was done', disarmRowFixture({ goal: 'armed' }), disarmObservationFixture(), 'forget'],
   [
     'armed again: first the mux',
-    good({ goal: 'armed', haAsked: true, muxTouched: true }),
+    good({ goal: 'armed', mustRearmHa: true, muxModified: true }),
     disarmObservationFixture(released),
     'look',
   ],
   [
     'armed again: unmasked',
-    good({ goal: 'armed', haAsked: true, muxTouched: true }),
+    good({ goal: 'armed', mustRearmHa: true, muxModified: true }),
     disarmObservationFixture({ ...released, ...looked(nodeFactsFixture(closed)) }),
     'act unmask-mux',
   ],
   [
     'armed again: started',
-    good({ goal: 'armed', haAsked: true, muxTouched: true }),
+    good({ goal: 'armed', mustRearmHa: true, muxModified: true }),
     disarmObservationFixture({ ...released, ...looked(nodeFactsFixture({ ...closed, units: {} })) }),
     'act start-mux',
   ],
@@ -316,10 +316,10 @@ const anyObservation = fc.record(
 const anyRow = fc
   .record({
     goal: fc.constantFrom('disarmed', 'armed'),
-    forGood: fc.boolean(),
+    permanent: fc.boolean(),
     acceptsQuorumLoss: fc.boolean(),
-    haAsked: fc.boolean(),
-    muxTouched: fc.boolean(),
+    mustRearmHa: fc.boolean(),
+    muxModified: fc.boolean(),
     since: at,
     askedAt: fc.option(at, { nil: undefined }),
     settledAt: fc.option(fc.constant(NOW), { nil: undefined }),
@@ -328,7 +328,7 @@ const anyRow = fc
 
 /** The state in which watchdog-mux is about to be stopped. Each case changes a few fields. */
 const READY = {
-  row: good({ haAsked: true, muxTouched: true }),
+  row: good({ mustRearmHa: true, muxModified: true }),
   observation: disarmObservationFixture({ ...released, ...looked(nodeFactsFixture({ units: maskedMuxUnit(77) })) }),
 }
 const nearly = fc
@@ -341,8 +341,8 @@ const nearly = fc
       })
       return Object.fromEntries(entries) as T
     }
-    const { goal, forGood, acceptsQuorumLoss, haAsked } = READY.row
-    const some = { goal, forGood, acceptsQuorumLoss, haAsked }
+    const { goal, permanent, acceptsQuorumLoss, mustRearmHa } = READY.row
+    const some = { goal, permanent, acceptsQuorumLoss, mustRearmHa }
     const changed = one<Partial<DisarmRow>>(some, otherRow, 0)
     const within = one(
       nodeFactsFixture({ units: maskedMuxUnit(77) }),
@@ -368,7 +368,7 @@ describe('for any observation', () => {
         if (step.do !== 'act' || step.act !== 'stop-mux') return
         stops += 1
         const { inside: view, now } = seen
-        expect(given).toMatchObject({ goal: 'disarmed', forGood: true })
+        expect(given).toMatchObject({ goal: 'disarmed', permanent: true })
         expect(view?.ok === true && now.monoMs - view.at.monoMs <= 15_000).toBe(true)
         const known = view?.ok === true ? view.facts : nodeFactsFixture()
         expect(known.marker).toBe(false)
@@ -380,7 +380,8 @@ describe('for any observation', () => {
         expect(seen).toMatchObject({ trusted: true, online: true })
         expect(seen.busy).toBeUndefined()
         expect(given.acceptsQuorumLoss || seen.costsQuorum === false).toBe(true)
-        if (given.haAsked || seen.armed === 'disarmed') expect(seen).toMatchObject({ armed: 'disarmed', holding: [] })
+        if (given.mustRearmHa || seen.armed === 'disarmed')
+          expect(seen).toMatchObject({ armed: 'disarmed', holding: [] })
         else expect(seen.services).toEqual([])
       }),
       { numRuns: 20_000 },
@@ -394,7 +395,7 @@ describe('for any observation', () => {
         if (nextStep(given, seen).do !== 'disarm-ha') return
         expect(seen.trusted).toBe(true)
         expect(seen.busy).toBeUndefined()
-        expect(given.forGood || given.rearmAt !== undefined).toBe(true)
+        expect(given.permanent || given.rearmAt !== undefined).toBe(true)
       }),
       RUNS,
     )
@@ -403,7 +404,7 @@ describe('for any observation', () => {
   it('a temporary disarm never touches watchdog-mux, and is undone at its deadline', () => {
     fc.assert(
       fc.property(anyRow, anyObservation, (given, seen) => {
-        if (given.forGood || given.muxTouched) return
+        if (given.permanent || given.muxModified) return
         expect(nextStep(given, seen).do).not.toBe('act')
         const late = { ...seen, now: later(NOW, 7_200_000) }
         const due = rearmIfExpired(given, late)
@@ -422,7 +423,7 @@ describe('for any observation', () => {
         expect(['arm-ha', 'wait', 'look', 'forget', 'act']).toContain(step.do)
         if (step.do === 'act') expect(['unmask-mux', 'start-mux']).toContain(step.act)
         if (step.do !== 'forget') return
-        if (given.haAsked && seen.owners.length === 0) {
+        if (given.mustRearmHa && seen.owners.length === 0) {
           expect(seen.trusted && (seen.armed === 'armed' || seen.armed === 'standby')).toBe(true)
         }
       }),

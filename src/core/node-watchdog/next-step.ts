@@ -20,7 +20,7 @@ export const REQUEST_RETRY_MS = 30_000
 /** Changes the goal of a disarm request to `armed` once its deadline has passed, regardless of its progress. */
 export function rearmIfExpired(row: DisarmRow, observation: Pick<DisarmObservation, 'now'>): DisarmRow {
   if (row.goal === 'armed' || row.rearmAt === undefined || !reached(row.rearmAt, observation.now)) return row
-  const isLate = row.settledAt === undefined && !row.forGood
+  const isLate = row.settledAt === undefined && !row.permanent
   const sentence = isLate
     ? `Do not start work on ${row.node}: the disarm period expired before HA had released every watchdog. The node’s watchdog is being re-armed.`
     : 'The disarm period has expired, so the node’s watchdog is being re-armed.'
@@ -42,17 +42,17 @@ export function nextStep(row: DisarmRow, observation: DisarmObservation): Disarm
 
 function nextDisarmingStep(row: DisarmRow, observation: DisarmObservation): DisarmStep {
   const { node } = row
-  if (row.settledAt !== undefined && !row.forGood) return { do: 'wait', sentence: row.note }
-  const isPersons = !row.haAsked && isDisarmedByPerson(observation)
-  if (!row.haAsked && !row.muxTouched) {
+  if (row.settledAt !== undefined && !row.permanent) return { do: 'wait', sentence: row.note }
+  const isPersons = !row.mustRearmHa && isDisarmedByPerson(observation)
+  if (!row.mustRearmHa && !row.muxModified) {
     const no = checkDisarm(row, observation)
     if (no !== undefined) return { do: 'turn-back', ...no }
     const isHeld = observation.armed === 'disarmed' || observation.holding.length > 0
-    if (!isPersons && (needsHaDisarm(observation) || (!row.forGood && isHeld))) return { do: 'disarm-ha' }
+    if (!isPersons && (needsHaDisarm(observation) || (!row.permanent && isHeld))) return { do: 'disarm-ha' }
   }
-  const waiting = row.haAsked || isPersons ? awaitRelease(row, observation) : undefined
+  const waiting = row.mustRearmHa || isPersons ? awaitRelease(row, observation) : undefined
   if (waiting !== undefined) return waiting
-  if (row.forGood) return stepPermanentDisarm(row, observation)
+  if (row.permanent) return stepPermanentDisarm(row, observation)
   const until = 'Until HA is re-armed, nodes will not fence themselves, and HA will not start or move guests.'
   const mode = observation.owners.find(({ undoes }) => undoes)?.mode
   const before = isPersons
@@ -88,11 +88,11 @@ function describeHaState({ trusted, armed, holding, busy }: DisarmObservation): 
 
 /** Restores the node's watchdog first, because HA needs it, and then arms HA. It retries indefinitely. */
 function nextArmingStep(row: DisarmRow, observation: DisarmObservation): DisarmStep {
-  if (row.muxTouched) {
+  if (row.muxModified) {
     const step = restoreWatchdogMux(row, observation)
     if (step !== undefined) return step
   }
-  return row.haAsked
+  return row.mustRearmHa
     ? restoreHa(row, observation)
     : finishedStep(row, 'The node’s watchdog has been restored to its previous state.')
 }

@@ -36,7 +36,7 @@ function stopWatchdogMux(row: DisarmRow, observation: DisarmObservation, facts: 
     const isTemporary = no.code === 'not-trusted' || no.code === 'ha-transition' || no.code === 'node-away'
     return isTemporary ? { do: 'wait', sentence: no.sentence } : { do: 'turn-back', ...no }
   }
-  if (!row.haAsked && needsHaDisarm(observation) && !isDisarmedByPerson(observation)) return { do: 'disarm-ha' }
+  if (!row.mustRearmHa && needsHaDisarm(observation) && !isDisarmedByPerson(observation)) return { do: 'disarm-ha' }
   if (facts.marker)
     return { do: 'wait', sentence: `watchdog-mux on ${node} still has clients. Waiting for them to disconnect.` }
   if (!isWatchdogMuxMasked(facts))

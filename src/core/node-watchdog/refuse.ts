@@ -6,7 +6,7 @@ import type { NodeWatchdogFacts } from './inspection.ts'
 import { isWatchdogMux } from './inspection.ts'
 import type { DisarmObservation, DisarmRefusal } from './types.ts'
 
-type DisarmTarget = Pick<DisarmRow, 'cluster' | 'node' | 'forGood' | 'acceptsQuorumLoss'>
+type DisarmTarget = Pick<DisarmRow, 'cluster' | 'node' | 'permanent' | 'acceptsQuorumLoss'>
 
 /** Reports whether HA could fence a node and therefore has to be disarmed. */
 export function needsHaDisarm({ armed, services }: DisarmObservation): boolean {
@@ -34,7 +34,7 @@ export function checkDisarm(request: DisarmTarget, observation: DisarmObservatio
   if (observation.busy !== undefined)
     return disarmRefusal('ha-transition', `${observation.busy} Try again when HA has finished.`)
   if (observation.armed === 'unknown' && observation.services.length > 0) return haTooOldRefusal(observation.services)
-  if (request.forGood) return checkPermanentDisarm(request, observation)
+  if (request.permanent) return checkPermanentDisarm(request, observation)
   if (needsHaDisarm(observation) || observation.armed === 'disarmed') return undefined
   if (observation.holding.length > 0)
     return observation.armed === 'unknown' ? stillHeldRefusal(cluster, observation) : undefined

@@ -12,16 +12,16 @@ import { stepTurningOn } from './turning-on.ts'
  * Advances each running power operation by one step. An operation that was just created is skipped until it has been
  * committed.
  */
-export function advanceOperations(draft: Draft, before: State['intents']): void {
-  for (const { id } of operationsIn(draft.state.intents)) {
-    const operation = draft.state.intents[id]
+export function advanceOperations(draft: Draft, before: State['operations']): void {
+  for (const { id } of operationsIn(draft.state.operations)) {
+    const operation = draft.state.operations[id]
     if (operation === undefined || before[id] === undefined) continue
     advanceOperation(draft, turnOnIfOverdue(draft, operation) ?? operation)
   }
 }
 
 function advanceOperation(draft: Draft, operation: PowerOperation): void {
-  switch (operation.barrier) {
+  switch (operation.phase) {
     case 'checking':
       return runChecksBeforePowerCut(draft, operation)
     case 'all-off':
@@ -36,12 +36,12 @@ function advanceOperation(draft: Draft, operation: PowerOperation): void {
 
 /** Starts turning the outlets on once `mustBeOnBy` has passed, regardless of what the operation is waiting for. */
 function turnOnIfOverdue(draft: Draft, operation: PowerOperation): PowerOperation | undefined {
-  if (operation.mustBeOnBy === undefined || (operation.barrier !== 'all-off' && operation.barrier !== 'holding'))
+  if (operation.mustBeOnBy === undefined || (operation.phase !== 'all-off' && operation.phase !== 'holding'))
     return undefined
   if (!reached(operation.mustBeOnBy, draft.now)) {
     draft.wakeBy(operation.mustBeOnBy)
     return undefined
   }
   startTurningOn(draft, operation)
-  return draft.state.intents[operation.id]
+  return draft.state.operations[operation.id]
 }

@@ -36,7 +36,7 @@ export function runChecksBeforePowerCut(draft: Draft, operation: PowerOperation)
       `${operation.target} responded to the final probe (${operation.finalProbe.sentence}).`,
     )
   }
-  for (const [index, leg] of operation.legs.entries()) {
+  for (const [index, leg] of operation.outlets.entries()) {
     if (leg.identityOk === false) {
       return cancelOperation(
         draft,
@@ -50,13 +50,13 @@ export function runChecksBeforePowerCut(draft: Draft, operation: PowerOperation)
     if (leg.nextAt !== undefined && !reached(leg.nextAt, draft.now)) draft.wakeBy(leg.nextAt)
     else issueCommand(draft, operation, index, 'identify')
   }
-  const current = draft.state.intents[operation.id] as PowerOperation
-  if (current.legs.some(({ identityOk }) => identityOk !== true) || !ensureFreshFinalProbe(draft, current)) return
+  const current = draft.state.operations[operation.id] as PowerOperation
+  if (current.outlets.some(({ identityOk }) => identityOk !== true) || !ensureFreshFinalProbe(draft, current)) return
   decidePowerCut(draft, current)
 }
 
 function decidePowerCut(draft: Draft, operation: PowerOperation): void {
-  const personOff = operation.legs.find(({ before }) => before?.state === 'off')
+  const personOff = operation.outlets.find(({ before }) => before?.state === 'off')
   if (personOff !== undefined && operation.kind === 'cycle') {
     const key = outletKey(personOff.ref)
     const tripped = tripCauseOf(personOff.before)
@@ -65,7 +65,7 @@ function decidePowerCut(draft: Draft, operation: PowerOperation): void {
       lastState: 'off',
       tripped,
       ...draft.state.outlets[key],
-      personOffSince: draft.now,
+      manuallyOffSince: draft.now,
     })
     return cancelOperation(
       draft,
@@ -74,7 +74,7 @@ function decidePowerCut(draft: Draft, operation: PowerOperation): void {
       `Outlet ${key} was already turned off ${turnedOffBy(draft.state.outlets[key])}.`,
     )
   }
-  const unread = operation.legs.find(({ before }) => before === undefined || before.state === 'unknown')
+  const unread = operation.outlets.find(({ before }) => before === undefined || before.state === 'unknown')
   if (unread !== undefined) {
     const key = outletKey(unread.ref)
     return cancelOperation(draft, operation, 'power-device-unreachable', `Could not read the state of outlet ${key}.`)
@@ -106,7 +106,7 @@ export function blockingGuards(draft: Draft, operation: PowerOperation): Hold<Gu
  * command to cut power is sent.
  */
 function beginPowerCut(draft: Draft, operation: PowerOperation): void {
-  const slowest = Math.max(...operation.legs.map((leg) => slowestCommandMsOf(draft, leg)))
+  const slowest = Math.max(...operation.outlets.map((leg) => slowestCommandMsOf(draft, leg)))
   const cycles = countCycle(draft, operation)
   recordProofCut(draft, operation, { hasBegun: true })
   const seen = draft.state.hostsNow[operation.target]
@@ -119,12 +119,12 @@ function beginPowerCut(draft: Draft, operation: PowerOperation): void {
     })
   }
   putOperation(draft, operation.id, {
-    barrier: 'all-off',
+    phase: 'all-off',
     othersAlive: respondingNeighbourHosts(draft, operation),
     ...(operation.kind === 'cycle'
       ? { mustBeOnBy: later(draft.now, 3 * slowest + operation.holdMs + POWER_ON_DEADLINE_MARGIN_MS) }
       : {}),
-    legs: operation.legs.map((leg) => ({
+    outlets: operation.outlets.map((leg) => ({
       ...leg,
       attempts: 0,
       nextAt: undefined,
@@ -135,10 +135,10 @@ function beginPowerCut(draft: Draft, operation: PowerOperation): void {
   const what = operation.kind === 'cycle' ? 'power-cycled' : 'switched off'
   draft.report(
     code,
-    `${operation.target} is being ${what} via ${outletList(operation.legs)}${cycles}: ${operation.reason}.`,
+    `${operation.target} is being ${what} via ${outletList(operation.outlets)}${cycles}: ${operation.reason}.`,
     {
       host: operation.target,
-      intent: operation.id,
+      operation: operation.id,
     },
   )
   draft.wakeIn(0)
@@ -159,7 +159,7 @@ function countCycle(draft: Draft, operation: PowerOperation): string {
 /** Returns up to 64 responding hosts that share a power device or the cluster with the target. */
 function respondingNeighbourHosts(draft: Draft, operation: PowerOperation): string[] {
   const own = hostOf(draft.state, operation.target)
-  const devices = new Set(operation.legs.map(({ ref }) => ref.device))
+  const devices = new Set(operation.outlets.map(({ ref }) => ref.device))
   const names: string[] = []
   for (const host of draft.state.policy.hosts) {
     if (host.name === operation.target || names.length >= 64) continue
@@ -182,8 +182,8 @@ export function cancelOperation(
   sentence: string,
   guards = [code],
 ): void {
-  draft.put('intents', operation.id, undefined)
-  endRequest(draft, operation.claim.id)
+  draft.put('operations', operation.id, undefined)
+  endRequest(draft, operation.request.id)
   recordProofCut(draft, operation, { failure: { code, sentence } })
   const seen = draft.state.hostsNow[operation.target]
   if (seen !== undefined && operation.purpose === 'recovery') {
@@ -195,7 +195,7 @@ export function cancelOperation(
     `The planned ${OPERATION_NAMES[operation.kind]} of ${operation.target} was cancelled before anything was switched: ${sentence}`,
     {
       host: operation.target,
-      intent: operation.id,
+      operation: operation.id,
       guards,
     },
   )
@@ -216,19 +216,19 @@ function fallBackOrCancel(draft: Draft, operation: PowerOperation, reason: strin
  */
 export function tryFallbackDevice(draft: Draft, operation: PowerOperation, reason: string): boolean {
   const host = hostOf(draft.state, operation.target)
-  const request = draft.state.claims[operation.claim.id]
+  const request = draft.state.requests[operation.request.id]
   const level =
     host === undefined ? undefined : firstUsableDeviceLevel(draft.state, host, operation.level + 1, operation.purpose)
   const refs = level === undefined ? undefined : host?.levels[level]
   // A recovery test never uses a fallback device, because it has evidence only for the outlets that it started with.
   if (request === undefined || level === undefined || refs === undefined || isProofCut(operation)) return false
-  draft.put('intents', operation.id, undefined)
+  draft.put('operations', operation.id, undefined)
   draft.report(
     'cycle-fallback',
     `Using the fallback power device for ${operation.target} (${list(refs.map(outletKey))}): ${reason}`,
     {
       host: operation.target,
-      intent: operation.id,
+      operation: operation.id,
     },
   )
   createOperation(draft, request, level, refs)

@@ -27,15 +27,15 @@ export function updateOutletProgress(
   index: number,
   part: Partial<OutletProgress>,
 ): void {
-  const before = draft.state.intents[operation]
+  const before = draft.state.operations[operation]
   if (before === undefined) return
-  const legs = before.legs.map((leg, at) => (at === index ? { ...leg, ...part } : leg))
-  draft.put('intents', operation, { ...before, legs })
+  const legs = before.outlets.map((leg, at) => (at === index ? { ...leg, ...part } : leg))
+  draft.put('operations', operation, { ...before, outlets: legs })
 }
 
 export function putOperation(draft: Draft, operation: string, part: Partial<PowerOperation>): void {
-  const before = draft.state.intents[operation]
-  if (before !== undefined) draft.put('intents', operation, { ...before, ...part })
+  const before = draft.state.operations[operation]
+  if (before !== undefined) draft.put('operations', operation, { ...before, ...part })
 }
 
 /** Records a device command, which is sent after the commit. Each outlet has at most one command in flight. */
@@ -46,13 +46,13 @@ export function issueCommand(
   op: CommandOp,
   more: Partial<Pick<Command, 'sendBefore' | 'armSeconds'>> = {},
 ): void {
-  const leg = draft.state.intents[operation.id]?.legs[index]
+  const leg = draft.state.operations[operation.id]?.outlets[index]
   if (leg === undefined || leg.command !== undefined) return
   const id = draft.newId('cmd')
   const command = {
     id,
-    intent: operation.id,
-    leg: index,
+    operation: operation.id,
+    outletIndex: index,
     ref: leg.ref,
     op,
     attempt: leg.attempts + 1,

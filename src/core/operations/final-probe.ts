@@ -54,7 +54,7 @@ function repeatFinalProbe(draft: Draft, operation: PowerOperation): void {
  */
 export function issueOffCommand(draft: Draft, operation: PowerOperation, index: number): void {
   const from = operation.finalProbe?.answeredAt ?? draft.now
-  const hasTimer = operation.kind === 'cycle' && operation.legs[index]?.deviceTimerAt !== undefined
+  const hasTimer = operation.kind === 'cycle' && operation.outlets[index]?.deviceTimerAt !== undefined
   const timer = hasTimer ? { armSeconds: autoOnTimerSeconds(operation) } : {}
   issueCommand(draft, operation, index, 'off', { sendBefore: later(from, offSendDeadlineMs(draft)), ...timer })
 }
@@ -70,7 +70,7 @@ const isCancelledByReply = ({ finalProbe, verifiesMapping }: PowerOperation): bo
 export function keepProbingDuringOff(draft: Draft, operation: PowerOperation): void {
   const look = operation.finalProbe
   if (look === undefined || !isCancelledByReply(operation)) return
-  if (!operation.legs.some(({ offCommittedAt }) => offCommittedAt !== undefined)) return
+  if (!operation.outlets.some(({ offCommittedAt }) => offCommittedAt !== undefined)) return
   if (look.answeredAt === undefined) return void waitForFinalProbe(draft, operation, look.askedAt)
   const again = later(look.answeredAt, PROBE_INTERVAL_MS)
   if (reached(again, draft.now)) repeatFinalProbe(draft, operation)
@@ -87,14 +87,14 @@ export function applyProbeResults(
   const host = hostOf(draft.state, operation.target)
   if (look === undefined || host === undefined || answers === undefined) return
   const fresh = answers.filter(({ sentAt }) => reached(look.askedAt, sentAt))
-  if (operation.barrier === 'checking') return recordFinalProbe(draft, operation, host, fresh)
+  if (operation.phase === 'checking') return recordFinalProbe(draft, operation, host, fresh)
   const before = fresh.filter(({ sentAt }) => operation.allOffAt === undefined || !reached(operation.allOffAt, sentAt))
   const life = before.filter((each) => provesAlive(operation, host, each))
   if (isCancelledByReply(operation) && life.length > 0 && operation.aborted === undefined) {
     const sentence = `${operation.target} responded again before its power was cut (${describeEvidence(life)}).`
     return putOperation(draft, operation.id, { aborted: { code: 'host-alive', sentence } })
   }
-  if (operation.barrier === 'all-off') recordFinalProbe(draft, operation, host, fresh)
+  if (operation.phase === 'all-off') recordFinalProbe(draft, operation, host, fresh)
 }
 
 function recordFinalProbe(draft: Draft, operation: PowerOperation, host: HostPolicy, fresh: readonly Evidence[]): void {
@@ -112,8 +112,8 @@ function recordFinalProbe(draft: Draft, operation: PowerOperation, host: HostPol
   const alive = fresh.some((each) => provesAlive(operation, host, each))
   putOperation(draft, operation.id, {
     finalProbe: { ...look, answeredAt: lastReceivedAt(fresh), alive, sentence: describeEvidence(fresh) },
-    basis: [
-      ...operation.basis.filter((each) => !each.startsWith(FINAL_PROBE_PREFIX)),
+    evidence: [
+      ...operation.evidence.filter((each) => !each.startsWith(FINAL_PROBE_PREFIX)),
       `${FINAL_PROBE_PREFIX}${describeEvidence(fresh)}`,
     ],
   })

@@ -39,7 +39,7 @@ function endOffPeriod(draft: Draft, operation: PowerOperation): void {
     `${outletSubjectPhrase(operation)} being turned on after ${durationText(operation.holdMs)}.`,
     {
       host: operation.target,
-      intent: operation.id,
+      operation: operation.id,
     },
   )
   startTurningOn(draft, operation)
@@ -77,24 +77,24 @@ function probeForMapping(draft: Draft, operation: PowerOperation): void {
  * outlet back on.
  */
 function finishRequestedOff(draft: Draft, operation: PowerOperation): void {
-  for (const [index, leg] of operation.legs.entries()) {
+  for (const [index, leg] of operation.outlets.entries()) {
     if (leg.timerArmed !== 'yes') continue
     if (leg.nextAt !== undefined && !reached(leg.nextAt, draft.now)) draft.wakeBy(leg.nextAt)
     else issueCommand(draft, operation, index, 'disarm')
   }
-  const current = draft.state.intents[operation.id] as PowerOperation
-  if (current.legs.some(({ timerArmed, command }) => timerArmed === 'yes' || command !== undefined)) return
-  const request = draft.state.claims[operation.claim.id]
-  for (const { ref } of operation.legs) {
+  const current = draft.state.operations[operation.id] as PowerOperation
+  if (current.outlets.some(({ timerArmed, command }) => timerArmed === 'yes' || command !== undefined)) return
+  const request = draft.state.requests[operation.request.id]
+  for (const { ref } of operation.outlets) {
     const key = outletKey(ref)
     const by = request?.by ?? operation.reason
     draft.put('outlets', key, {
       key,
       lastState: 'off',
-      offOnPurpose: { claim: operation.claim.id, target: operation.target, by, at: draft.now },
+      offOnPurpose: { request: operation.request.id, target: operation.target, by, at: draft.now },
     })
   }
-  draft.put('intents', operation.id, undefined)
-  draft.effect({ kind: 'breadcrumb-remove', intent: operation.id })
+  draft.put('operations', operation.id, undefined)
+  draft.effect({ kind: 'breadcrumb-remove', operation: operation.id })
   draft.wakeIn(0)
 }

@@ -21,12 +21,12 @@ const OTHER_HOST_FAILURE_WINDOW_MS = 60_000
  * Applies fresh probe results to the running operations, for the final probe and to check that the right host went off.
  */
 export function applyProbesToOperations(draft: Draft, byHost: EvidenceByHost): void {
-  for (const { id } of operationsIn(draft.state.intents)) {
-    const operation = draft.state.intents[id] as PowerOperation
-    if (operation.barrier !== 'all-on' && operation.barrier !== 'stuck')
+  for (const { id } of operationsIn(draft.state.operations)) {
+    const operation = draft.state.operations[id] as PowerOperation
+    if (operation.phase !== 'all-on' && operation.phase !== 'stuck')
       applyProbeResults(draft, operation, byHost.get(operation.target))
-    const seen = draft.state.intents[id] as PowerOperation
-    if (seen.barrier === 'holding' && seen.kind === 'cycle' && seen.aborted === undefined) {
+    const seen = draft.state.operations[id] as PowerOperation
+    if (seen.phase === 'holding' && seen.kind === 'cycle' && seen.aborted === undefined) {
       checkMapping(draft, seen, byHost)
     }
   }
@@ -35,7 +35,7 @@ export function applyProbesToOperations(draft: Draft, byHost: EvidenceByHost): v
 function checkMapping(draft: Draft, operation: PowerOperation, byHost: EvidenceByHost): void {
   const offAt = operation.allOffAt
   if (offAt === undefined) return
-  const outlets = () => operation.legs.map(({ ref }) => outletKey(ref)).join(', ')
+  const outlets = () => operation.outlets.map(({ ref }) => outletKey(ref)).join(', ')
   const drainedAt = later(offAt, STILL_ALIVE_AFTER_MS)
   const own = (byHost.get(operation.target) ?? []).filter(({ sentAt }) => reached(drainedAt, sentAt))
   if (own.some(({ says, proves }) => says === 'life' && proves !== 'none')) {
@@ -45,14 +45,14 @@ function checkMapping(draft: Draft, operation: PowerOperation, byHost: EvidenceB
       `${operation.target} is still responding although its outlet ${outlets()} is off.`,
     )
   }
-  if (own.some(({ says }) => says === 'silence') && operation.sawSilence !== true) {
-    putOperation(draft, operation.id, { sawSilence: true })
+  if (own.some(({ says }) => says === 'silence') && operation.stoppedResponding !== true) {
+    putOperation(draft, operation.id, { stoppedResponding: true })
   }
   const within = later(offAt, OTHER_HOST_FAILURE_WINDOW_MS)
   for (const name of operation.othersAlive ?? []) {
     const answers = (byHost.get(name) ?? []).filter(({ sentAt }) => reached(offAt, sentAt) && !reached(within, sentAt))
     if (answers.length === 0) continue
-    if (recordOtherHostProbe(draft, draft.state.intents[operation.id] as PowerOperation, name, answers)) {
+    if (recordOtherHostProbe(draft, draft.state.operations[operation.id] as PowerOperation, name, answers)) {
       const sentence = `${name} stopped responding when outlet ${outlets()} of ${operation.target} was turned off.`
       if (mayHaveFencedItself(draft, operation, name)) return abortInDoubt(draft, operation, sentence)
       // The other host now has to boot. Its mapping is marked as suspect too, so that recovery does not try to
@@ -73,13 +73,14 @@ function recordOtherHostProbe(
   name: string,
   answers: readonly Evidence[],
 ): boolean {
-  const once = operation.othersSilent ?? []
+  const once = operation.othersUnresponsive ?? []
   if (answers.some(({ says }) => says !== 'silence')) {
-    if (once.includes(name)) putOperation(draft, operation.id, { othersSilent: once.filter((each) => each !== name) })
+    if (once.includes(name))
+      putOperation(draft, operation.id, { othersUnresponsive: once.filter((each) => each !== name) })
     return false
   }
   if (once.includes(name)) return true
-  putOperation(draft, operation.id, { othersSilent: [...once, name] })
+  putOperation(draft, operation.id, { othersUnresponsive: [...once, name] })
   draft.effect({ kind: 'probe', hosts: [name] })
   return false
 }

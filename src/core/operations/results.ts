@@ -16,18 +16,18 @@ export function handleCommandResult(draft: Draft, id: string, result: CommandRes
   const command = draft.state.commands[id]
   if (command === undefined) return
   draft.put('commands', id, undefined)
-  const operation = draft.state.intents[command.intent]
-  const leg = operation?.legs[command.leg]
+  const operation = draft.state.operations[command.operation]
+  const leg = operation?.outlets[command.outletIndex]
   if (operation === undefined || leg?.command !== id || command.epoch !== metaOf(draft.state).epoch) return
   const lastError = result.outcome === 'ok' ? undefined : { code: result.code, sentence: result.sentence }
   const reading = result.outcome === 'ok' ? result.reading : undefined
-  updateOutletProgress(draft, operation.id, command.leg, {
+  updateOutletProgress(draft, operation.id, command.outletIndex, {
     command: undefined,
     lastError: lastError ?? (command.op === 'on' || command.op === 'off' ? undefined : leg.lastError),
     ...(reading === undefined ? {} : { last: reading }),
   })
   if (reading !== undefined) rememberReading(draft, command, reading)
-  const current = draft.state.intents[operation.id] as PowerOperation
+  const current = draft.state.operations[operation.id] as PowerOperation
   switch (command.op) {
     case 'identify':
       return handleIdentifyResult(draft, current, command, result)
@@ -52,11 +52,11 @@ function rememberReading(draft: Draft, command: Command, reading: Reading): void
 
 function handleIdentifyResult(draft: Draft, operation: PowerOperation, command: Command, result: CommandResult): void {
   const { device, outlet } = command.ref
-  const leg = operation.legs[command.leg] as OutletProgress
+  const leg = operation.outlets[command.outletIndex] as OutletProgress
   if (result.outcome !== 'ok' || result.identity === undefined) {
-    const checking = operation.barrier === 'checking'
+    const checking = operation.phase === 'checking'
     const waitMs = backoffMs(leg.attempts, checking ? IDENTIFY_BACKOFF_MAX_MS : POWER_ON_IDENTIFY_MAX_BACKOFF_MS)
-    updateOutletProgress(draft, operation.id, command.leg, { nextAt: later(draft.now, waitMs) })
+    updateOutletProgress(draft, operation.id, command.outletIndex, { nextAt: later(draft.now, waitMs) })
     if (result.outcome !== 'ok') observeDeviceFailure(draft, device, result.code, result.sentence)
     return draft.wakeIn(waitMs)
   }
@@ -64,17 +64,17 @@ function handleIdentifyResult(draft: Draft, operation: PowerOperation, command: 
   const identityOk = checkIdentity(draft, device, result.identity, reading === undefined ? {} : { [outlet]: reading })
   draft.put('devicesNow', device, { ...deviceNowOf(draft, device), reachable: true, identityOk, failures: 0 })
   const mismatch = { code: 'identity-mismatch', sentence: `${device} does not match its pinned identity.` }
-  updateOutletProgress(draft, operation.id, command.leg, {
+  updateOutletProgress(draft, operation.id, command.outletIndex, {
     identityOk,
-    ...(operation.barrier === 'all-off' ? { attempts: 0 } : {}),
+    ...(operation.phase === 'all-off' ? { attempts: 0 } : {}),
     ...(leg.before === undefined && reading !== undefined ? { before: reading } : {}),
     ...(identityOk ? {} : { lastError: mismatch }),
   })
-  if (!identityOk && operation.barrier === 'all-off') {
+  if (!identityOk && operation.phase === 'all-off') {
     putOperation(draft, operation.id, { aborted: { ...mismatch, code: 'identity-mismatch' } })
-  } else if (!identityOk && operation.barrier !== 'checking' && leg.step !== 'on') {
+  } else if (!identityOk && operation.phase !== 'checking' && leg.step !== 'on') {
     // An identity mismatch counts as a failure to turn on only if the outlet still has to be turned on.
-    handlePowerOnFailure(draft, draft.state.intents[operation.id] as PowerOperation, command.leg)
+    handlePowerOnFailure(draft, draft.state.operations[operation.id] as PowerOperation, command.outletIndex)
   }
 }
 
@@ -83,10 +83,10 @@ function handleArmResult(draft: Draft, operation: PowerOperation, command: Comma
   const ok = result.outcome === 'ok'
   // A command that timed out may still have armed the device's timer, so the timer has to be disarmed later.
   const mayBe = ok || result.outcome === 'ambiguous'
-  updateOutletProgress(draft, operation.id, command.leg, {
+  updateOutletProgress(draft, operation.id, command.outletIndex, {
     timerArmed: mayBe ? 'yes' : 'refused',
     ...(ok ? { deviceTimerAt: later(draft.now, (command.armSeconds ?? 0) * 1000) } : {}),
-    ...(operation.legs[command.leg]?.step === 'arming' ? { step: 'turning-off' as const, attempts: 0 } : {}),
+    ...(operation.outlets[command.outletIndex]?.step === 'arming' ? { step: 'turning-off' as const, attempts: 0 } : {}),
   })
   draft.wakeIn(0)
 }
@@ -94,7 +94,7 @@ function handleArmResult(draft: Draft, operation: PowerOperation, command: Comma
 function handleDisarmResult(draft: Draft, operation: PowerOperation, command: Command, result: CommandResult): void {
   // A device without a timer has nothing to disarm.
   const done = result.outcome === 'ok' || (result.outcome === 'failed' && result.code === 'not-supported')
-  updateOutletProgress(draft, operation.id, command.leg, {
+  updateOutletProgress(draft, operation.id, command.outletIndex, {
     ...(done
       ? { timerArmed: 'disarmed' as const, deviceTimerAt: undefined }
       : { nextAt: later(draft.now, TIMER_DISARM_RETRY_MS) }),
@@ -103,38 +103,44 @@ function handleDisarmResult(draft: Draft, operation: PowerOperation, command: Co
 }
 
 function handlePowerOffResult(draft: Draft, operation: PowerOperation, command: Command, result: CommandResult): void {
-  const leg = operation.legs[command.leg] as OutletProgress
+  const leg = operation.outlets[command.outletIndex] as OutletProgress
   const sent = result.outcome !== 'not-sent' && result.outcome !== 'failed'
   const landsUntil = later(draft.now, slowestCommandMsOf(draft, leg))
   // The operation has advanced to a later step, but the OFF command that was sent may still take effect.
   if (leg.step !== 'turning-off') {
-    if (sent) updateOutletProgress(draft, operation.id, command.leg, { offMayLandUntil: landsUntil })
+    if (sent) updateOutletProgress(draft, operation.id, command.outletIndex, { offMayLandUntil: landsUntil })
     return
   }
   if (result.outcome === 'ok' && result.reading?.state === 'off')
-    return recordOffConfirmed(draft, operation, command.leg)
+    return recordOffConfirmed(draft, operation, command.outletIndex)
   if (sent) {
-    updateOutletProgress(draft, operation.id, command.leg, {
+    updateOutletProgress(draft, operation.id, command.outletIndex, {
       offMayLandUntil: landsUntil,
       nextAt: later(draft.now, REREAD_INTERVAL_MS),
     })
     return draft.wakeIn(REREAD_INTERVAL_MS)
   }
-  handleIneffectiveOff(draft, operation, command.leg, result.sentence, backoffMs(leg.attempts, IDENTIFY_BACKOFF_MAX_MS))
+  handleIneffectiveOff(
+    draft,
+    operation,
+    command.outletIndex,
+    result.sentence,
+    backoffMs(leg.attempts, IDENTIFY_BACKOFF_MAX_MS),
+  )
 }
 
 function handlePowerOnResult(draft: Draft, operation: PowerOperation, command: Command, result: CommandResult): void {
-  const leg = operation.legs[command.leg] as OutletProgress
+  const leg = operation.outlets[command.outletIndex] as OutletProgress
   if (leg.step !== 'turning-on') return
   if (result.outcome === 'ok' && result.reading?.state === 'on')
-    return handlePowerOnAcknowledged(draft, operation, command.leg)
-  handlePowerOnFailure(draft, operation, command.leg)
+    return handlePowerOnAcknowledged(draft, operation, command.outletIndex)
+  handlePowerOnFailure(draft, operation, command.outletIndex)
 }
 
 function handleReadResult(draft: Draft, operation: PowerOperation, command: Command, result: CommandResult): void {
-  const leg = operation.legs[command.leg] as OutletProgress
+  const leg = operation.outlets[command.outletIndex] as OutletProgress
   const state = result.outcome === 'ok' ? (result.reading?.state ?? 'unknown') : 'unknown'
-  if (leg.step === 'settling') return handleReadAfterOn(draft, operation, command.leg, state)
+  if (leg.step === 'settling') return handleReadAfterOn(draft, operation, command.outletIndex, state)
   if (leg.step !== 'turning-off') return
   const mayLand = leg.offMayLandUntil !== undefined && !reached(leg.offMayLandUntil, draft.now)
   if (state === 'unknown' && !mayLand) {
@@ -142,5 +148,5 @@ function handleReadResult(draft: Draft, operation: PowerOperation, command: Comm
     putOperation(draft, operation.id, { aborted: { code: 'off-unverified', sentence } })
     return draft.wakeIn(0)
   }
-  handleReadDuringOff(draft, operation, command.leg, state)
+  handleReadDuringOff(draft, operation, command.outletIndex, state)
 }

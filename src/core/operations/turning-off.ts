@@ -16,22 +16,23 @@ export const REREAD_INTERVAL_MS = 2_000
  */
 export function stepTurningOff(draft: Draft, operation: PowerOperation): void {
   if (operation.aborted !== undefined) return abortAndRestorePower(draft, operation)
-  for (const index of operation.legs.keys()) {
-    const current = draft.state.intents[operation.id]
+  for (const index of operation.outlets.keys()) {
+    const current = draft.state.operations[operation.id]
     if (current === undefined || current.aborted !== undefined) break
     stepOutletOff(draft, current, index)
   }
-  const current = draft.state.intents[operation.id]
+  const current = draft.state.operations[operation.id]
   if (current === undefined) return
   const aborted = current.aborted ?? abortReasonIfBackOn(draft, current)
   if (aborted !== undefined) return abortAndRestorePower(draft, { ...current, aborted })
-  if (current.legs.every(({ step, command }) => step === 'off' && command === undefined)) beginOffPeriod(draft, current)
+  if (current.outlets.every(({ step, command }) => step === 'off' && command === undefined))
+    beginOffPeriod(draft, current)
   else keepProbingDuringOff(draft, current)
 }
 
 /** Returns a reason to abort if a person or the device has turned an outlet back on after it was confirmed off. */
-export function abortReasonIfBackOn(draft: Draft, { legs }: PowerOperation): PowerOperation['aborted'] {
-  for (const { ref, step, offConfirmedAt } of legs) {
+export function abortReasonIfBackOn(draft: Draft, { outlets }: PowerOperation): PowerOperation['aborted'] {
+  for (const { ref, step, offConfirmedAt } of outlets) {
     const device = draft.state.devicesNow[ref.device]
     const reading = device?.identityOk === false ? undefined : device?.readings[ref.outlet]
     if (step !== 'off' || reading?.state !== 'on' || offConfirmedAt === undefined) continue
@@ -42,7 +43,7 @@ export function abortReasonIfBackOn(draft: Draft, { legs }: PowerOperation): Pow
 }
 
 function stepOutletOff(draft: Draft, operation: PowerOperation, index: number): void {
-  const leg = operation.legs[index] as OutletProgress
+  const leg = operation.outlets[index] as OutletProgress
   if (leg.command !== undefined || leg.step === 'off') return
   if (leg.nextAt !== undefined && !reached(leg.nextAt, draft.now)) return draft.wakeBy(leg.nextAt)
   if (leg.attempts >= MAX_POWER_OFF_ATTEMPTS || (leg.offTries ?? 0) >= MAX_POWER_OFF_ATTEMPTS) {
@@ -58,7 +59,7 @@ function stepOutletOff(draft: Draft, operation: PowerOperation, index: number): 
   // The outcome of an earlier OFF is unknown, so the outlet is read before anything else is sent.
   if (leg.offMayLandUntil !== undefined) return issueCommand(draft, operation, index, 'read')
   // One final probe covers all outlets, so it runs only when every device is ready to switch off.
-  if (operation.legs.some(isPreparingForOff) || !ensureFreshFinalProbe(draft, operation)) return
+  if (operation.outlets.some(isPreparingForOff) || !ensureFreshFinalProbe(draft, operation)) return
   const refusals = blockingGuards(draft, operation)
   if (refusals.length > 0) {
     const sentence = refusals.map((each) => each.sentence).join(' ')
@@ -86,7 +87,7 @@ export function handleIneffectiveOff(
   why: string,
   waitMs: number,
 ): void {
-  const leg = operation.legs[index] as OutletProgress
+  const leg = operation.outlets[index] as OutletProgress
   updateOutletProgress(draft, operation.id, index, {
     identityOk: undefined,
     offMayLandUntil: undefined,
@@ -99,7 +100,7 @@ export function handleIneffectiveOff(
       operation.finalProbe === undefined ? '' : `, and ${operation.target} will be probed again before the next attempt`
     draft.report('off-not-landed', `Outlet ${outletKey(leg.ref)} is still on${next}: ${why}`, {
       host: operation.target,
-      intent: operation.id,
+      operation: operation.id,
     })
   }
   draft.wakeIn(waitMs)
@@ -115,7 +116,7 @@ export function handleReadDuringOff(
   index: number,
   state: 'on' | 'off' | 'unknown',
 ): void {
-  const leg = operation.legs[index] as OutletProgress
+  const leg = operation.outlets[index] as OutletProgress
   if (state === 'off') return recordOffConfirmed(draft, operation, index)
   const mayLand = leg.offMayLandUntil !== undefined && !reached(leg.offMayLandUntil, draft.now)
   // Reading the outlet does not count as an attempt to turn it off.
@@ -138,7 +139,7 @@ export function recordOffConfirmed(draft: Draft, operation: PowerOperation, inde
     step: 'off',
     offConfirmedAt: draft.now,
     // An earlier OFF command may still take effect, so the outlet cannot be verified as on before this time.
-    offMayLandUntil: later(draft.now, slowestCommandMsOf(draft, operation.legs[index] as OutletProgress)),
+    offMayLandUntil: later(draft.now, slowestCommandMsOf(draft, operation.outlets[index] as OutletProgress)),
     nextAt: undefined,
     attempts: 0,
   })
@@ -147,10 +148,10 @@ export function recordOffConfirmed(draft: Draft, operation: PowerOperation, inde
 
 function beginOffPeriod(draft: Draft, operation: PowerOperation): void {
   const stays = operation.kind === 'off' ? 'until the request ends' : `for ${durationText(operation.holdMs)}`
-  putOperation(draft, operation.id, { barrier: 'holding', allOffAt: draft.now, mappingProbes: 0 })
+  putOperation(draft, operation.id, { phase: 'holding', allOffAt: draft.now, mappingProbes: 0 })
   draft.report('outlets-off', `${outletSubjectPhrase(operation)} verified off, ${stays}.`, {
     host: operation.target,
-    intent: operation.id,
+    operation: operation.id,
   })
   draft.wakeIn(0)
 }
@@ -163,7 +164,7 @@ export function abortAndRestorePower(draft: Draft, operation: PowerOperation): v
     `The ${OPERATION_NAMES[operation.kind]} of ${operation.target} was aborted, and power is being restored: ${sentence}`,
     {
       host: operation.target,
-      intent: operation.id,
+      operation: operation.id,
       guards: [code],
     },
   )
@@ -176,10 +177,10 @@ export function abortAndRestorePower(draft: Draft, operation: PowerOperation): v
  */
 export function startTurningOn(draft: Draft, operation: PowerOperation): void {
   putOperation(draft, operation.id, {
-    barrier: 'all-on',
+    phase: 'all-on',
     aborted: operation.aborted,
     turningOnSince: draft.now,
-    legs: operation.legs.map((leg) => ({
+    outlets: operation.outlets.map((leg) => ({
       ...leg,
       step: leg.offCommittedAt === undefined ? 'on' : 'turning-on',
       identityOk: undefined,

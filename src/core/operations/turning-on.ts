@@ -37,13 +37,13 @@ const DISARM_TRIES = 2
 export function stepTurningOn(draft: Draft, operation: PowerOperation): void {
   const since = operation.turningOnSince ?? draft.now
   if (operation.turningOnSince === undefined) putOperation(draft, operation.id, { turningOnSince: since })
-  for (const index of operation.legs.keys()) {
-    const current = draft.state.intents[operation.id]
+  for (const index of operation.outlets.keys()) {
+    const current = draft.state.operations[operation.id]
     if (current !== undefined) stepOutletOn(draft, current, index)
   }
-  const current = draft.state.intents[operation.id]
+  const current = draft.state.operations[operation.id]
   if (current === undefined) return
-  if (current.legs.every(isOutletRestored)) return finishOperation(draft, current)
+  if (current.outlets.every(isOutletRestored)) return finishOperation(draft, current)
   reportPowerOnFailure(draft, current, since)
 }
 
@@ -56,7 +56,7 @@ function needsTimerDisarm({ timerArmed, attempts }: OutletProgress): boolean {
 }
 
 function stepOutletOn(draft: Draft, operation: PowerOperation, index: number): void {
-  const leg = operation.legs[index] as OutletProgress
+  const leg = operation.outlets[index] as OutletProgress
   if (leg.command !== undefined) return
   if (leg.nextAt !== undefined && !reached(leg.nextAt, draft.now)) return draft.wakeBy(leg.nextAt)
   if (leg.step === 'on') {
@@ -71,7 +71,7 @@ function stepOutletOn(draft: Draft, operation: PowerOperation, index: number): v
 
 /** Schedules a read of the outlet to verify an ON command that the device has acknowledged. */
 export function handlePowerOnAcknowledged(draft: Draft, operation: PowerOperation, index: number): void {
-  const leg = operation.legs[index] as OutletProgress
+  const leg = operation.outlets[index] as OutletProgress
   const soonest = later(draft.now, SETTLE_MS)
   const mayLand = leg.offMayLandUntil
   const at = mayLand === undefined || reached(mayLand, soonest) ? soonest : settleTimeAfter(mayLand, soonest)
@@ -100,7 +100,7 @@ export function handleReadAfterOn(
 }
 
 export function handlePowerOnFailure(draft: Draft, operation: PowerOperation, index: number): void {
-  const leg = operation.legs[index] as OutletProgress
+  const leg = operation.outlets[index] as OutletProgress
   const waitMs = backoffMs(leg.attempts, POWER_ON_MAX_BACKOFF_MS)
   updateOutletProgress(draft, operation.id, index, {
     step: 'turning-on',
@@ -112,9 +112,9 @@ export function handlePowerOnFailure(draft: Draft, operation: PowerOperation, in
 
 function reportPowerOnFailure(draft: Draft, operation: PowerOperation, since: At): void {
   const overdueMs = elapsedMs(since, draft.now)
-  const failing = operation.legs.filter(({ step, attempts }) => step !== 'on' && attempts > 2 * ALERT_AFTER_TRIES)
-  const about = { host: operation.target, intent: operation.id }
-  if (failing.length > 0 && operation.onFailedTold !== true) {
+  const failing = operation.outlets.filter(({ step, attempts }) => step !== 'on' && attempts > 2 * ALERT_AFTER_TRIES)
+  const about = { host: operation.target, operation: operation.id }
+  if (failing.length > 0 && operation.onFailureReported !== true) {
     const outlets = list(failing.map(({ ref }) => outletKey(ref)))
     const why = failing[0]?.lastError?.sentence ?? 'it is still off.'
     draft.report(
@@ -122,11 +122,11 @@ function reportPowerOnFailure(draft: Draft, operation: PowerOperation, since: At
       `${failing.length === 1 ? 'Outlet' : 'Outlets'} ${outlets} of ${operation.target} cannot be turned on: ${why} The watchdog will keep trying. Turn the power on manually.`,
       about,
     )
-    putOperation(draft, operation.id, { onFailedTold: true })
+    putOperation(draft, operation.id, { onFailureReported: true })
   }
-  if (operation.barrier === 'stuck') return
+  if (operation.phase === 'stuck') return
   if (overdueMs < STUCK_AFTER_MS) return draft.wakeIn(STUCK_AFTER_MS - overdueMs)
-  putOperation(draft, operation.id, { barrier: 'stuck' })
+  putOperation(draft, operation.id, { phase: 'stuck' })
   draft.report(
     'on-overdue',
     `${operation.target} should have been turned on ${durationText(overdueMs)} ago. The watchdog will keep trying. Turn the power on manually.`,
@@ -136,11 +136,11 @@ function reportPowerOnFailure(draft: Draft, operation: PowerOperation, since: At
 
 /** Completes an operation whose outlets have all been confirmed on twice. */
 function finishOperation(draft: Draft, operation: PowerOperation): void {
-  const cut = operation.legs.some(({ offCommittedAt }) => offCommittedAt !== undefined)
-  const about = { host: operation.target, intent: operation.id }
-  draft.put('intents', operation.id, undefined)
-  draft.effect({ kind: 'breadcrumb-remove', intent: operation.id })
-  for (const leg of operation.legs) {
+  const cut = operation.outlets.some(({ offCommittedAt }) => offCommittedAt !== undefined)
+  const about = { host: operation.target, operation: operation.id }
+  draft.put('operations', operation.id, undefined)
+  draft.effect({ kind: 'breadcrumb-remove', operation: operation.id })
+  for (const leg of operation.outlets) {
     if (leg.offCommittedAt === undefined && operation.kind !== 'on') continue
     const key = outletKey(leg.ref)
     const timerUntil = leg.timerArmed === 'yes' ? (leg.deviceTimerAt ?? latestTimerExpiry(draft, operation)) : undefined
@@ -153,9 +153,10 @@ function finishOperation(draft: Draft, operation: PowerOperation): void {
   // If the outlet never went off, the host was not affected, so its fallback power device may be tried at once.
   if (operation.aborted?.code === 'off-failed' && tryFallbackDevice(draft, operation, operation.aborted.sentence))
     return
-  endRequest(draft, operation.claim.id)
+  endRequest(draft, operation.request.id)
   // The hosts are looked up by outlet, because they may have been renamed in the meantime.
-  const fed = cut || operation.kind === 'on' ? operation.legs.flatMap(({ ref }) => hostsOnOutlet(draft.state, ref)) : []
+  const fed =
+    cut || operation.kind === 'on' ? operation.outlets.flatMap(({ ref }) => hostsOnOutlet(draft.state, ref)) : []
   for (const { name, bootGraceMs } of fed) draft.putRecord(name, { bootGraceUntil: later(draft.now, bootGraceMs) })
   const host = hostOf(draft.state, operation.target)
   if (host !== undefined && (cut || operation.kind === 'on')) {
@@ -165,9 +166,9 @@ function finishOperation(draft: Draft, operation: PowerOperation): void {
       ...(operation.verifiesMapping === true && !isProofCut(operation) && operation.aborted === undefined
         ? {
             verifying: {
-              intent: operation.id,
-              outlets: operation.legs.map(({ ref }) => outletKey(ref)),
-              sawSilence: operation.sawSilence === true,
+              operation: operation.id,
+              outlets: operation.outlets.map(({ ref }) => outletKey(ref)),
+              stoppedResponding: operation.stoppedResponding === true,
               offAt: operation.allOffAt,
               onAt: poweredOnAt(operation),
               since: draft.now,
@@ -188,11 +189,11 @@ function finishOperation(draft: Draft, operation: PowerOperation): void {
  * host. Other kinds of operation provide no such proof.
  */
 function outageWithCycledOutlets(draft: Draft, operation: PowerOperation): Pick<HostRecord, 'outage'> {
-  const { target, purpose, kind, aborted, legs } = operation
+  const { target, purpose, kind, aborted, outlets } = operation
   const { outage } = hostRecordOf(draft.state, target)
   if (outage === undefined) return {}
   const isRecovery = purpose === 'recovery' && kind === 'cycle' && aborted === undefined
-  const cycledBy = isRecovery ? legs.map(({ ref }) => outletKey(ref)) : undefined
+  const cycledBy = isRecovery ? outlets.map(({ ref }) => outletKey(ref)) : undefined
   return { outage: { ...outage, cycledBy, onAt: poweredOnAt(operation) } }
 }
 
@@ -200,8 +201,8 @@ function outageWithCycledOutlets(draft: Draft, operation: PowerOperation): Pick<
  * Returns the time at which the device accepted the ON command. Verifying that the outlet is on may take another
  * minute.
  */
-function poweredOnAt({ legs }: PowerOperation): At | undefined {
-  return legs[0]?.onSentAt
+function poweredOnAt({ outlets }: PowerOperation): At | undefined {
+  return outlets[0]?.onSentAt
 }
 
 /**
@@ -211,8 +212,8 @@ function latestTimerExpiry(draft: Draft, operation: PowerOperation): At {
   return later(draft.now, operation.holdMs + 2 * TIMER_SLACK_MS)
 }
 
-function reportFinish(draft: Draft, operation: PowerOperation, about: { host: string; intent: string }): void {
-  if (operation.kind !== 'on' && operation.legs.every(({ offCommittedAt }) => offCommittedAt === undefined)) {
+function reportFinish(draft: Draft, operation: PowerOperation, about: { host: string; operation: string }): void {
+  if (operation.kind !== 'on' && operation.outlets.every(({ offCommittedAt }) => offCommittedAt === undefined)) {
     draft.report(
       'cycle-abandoned',
       `The ${OPERATION_NAMES[operation.kind]} of ${operation.target} was cancelled before anything was switched.`,
@@ -225,7 +226,7 @@ function reportFinish(draft: Draft, operation: PowerOperation, about: { host: st
   } else if (operation.aborted?.code === 'off-failed' || operation.aborted?.code === 'off-unverified') {
     draft.report(
       'cycle-failed',
-      `${operation.target} could not be switched off; ${outletList(operation.legs)} ${operation.legs.length === 1 ? 'is' : 'are'} verified on. ${operation.aborted.sentence}`,
+      `${operation.target} could not be switched off; ${outletList(operation.outlets)} ${operation.outlets.length === 1 ? 'is' : 'are'} verified on. ${operation.aborted.sentence}`,
       about,
     )
   } else {

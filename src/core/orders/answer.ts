@@ -4,7 +4,7 @@ import type { OperatorRequest } from '../state/types.ts'
 
 /** Sends the response to an operator's request. Each request gets exactly one. */
 export function respondToOperator(draft: Draft, ok: boolean, code: string, sentence: string, operation?: string): void {
-  draft.effect({ kind: 'answer', ok, code, sentence, intent: operation })
+  draft.effect({ kind: 'answer', ok, code, sentence, operation })
 }
 
 export function refuseOperatorRequest(

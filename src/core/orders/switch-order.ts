@@ -106,8 +106,8 @@ function hasOutlet(draft: Draft, ref: DeviceRef): boolean {
 /** Two power operations must never share an outlet. */
 function outletBusyMessage(draft: Draft, target: string): string | undefined {
   const keys = outletKeysOf(draft, target)
-  const other = Object.values(draft.state.intents).find(
-    (operation) => operation.target !== target && operation.legs.some(({ ref }) => keys.has(outletKey(ref))),
+  const other = Object.values(draft.state.operations).find(
+    (operation) => operation.target !== target && operation.outlets.some(({ ref }) => keys.has(outletKey(ref))),
   )
   return other === undefined ? undefined : `A power operation on ${other.target} is already using the same outlet.`
 }
@@ -142,7 +142,7 @@ function isDownWithPower(draft: Draft, host: HostPolicy): boolean {
   const isShutDown = feedsOf(state).peers[host.cluster]?.cleanStops[host.name]?.kind === 'shut-down'
   if (seen.verdict !== 'down' && !(isShutDown && seen.failures > 0)) return false
   // If the BMC or an outlet reports that the machine is off, an ON command can start it.
-  if (allOutlets(host).some((ref) => state.outlets[outletKey(ref)]?.personOffSince !== undefined)) return false
+  if (allOutlets(host).some((ref) => state.outlets[outletKey(ref)]?.manuallyOffSince !== undefined)) return false
   const { intervalMs, deviceCheckMs } = state.policy
   return (host.levels[0] ?? []).every(({ device, outlet }) => {
     const { reachable, identityOk, readings } = state.devicesNow[device] ?? {}
@@ -200,7 +200,7 @@ function turnOn(draft: Draft, order: SwitchOrder, target: string): void {
  */
 function endEarlierRequests(draft: Draft, target: string): void {
   const keys = outletKeysOf(draft, target)
-  for (const request of Object.values(draft.state.claims)) {
+  for (const request of Object.values(draft.state.requests)) {
     if (request.purpose !== 'operator' || request.goal === 'hands-off') continue
     const same = request.target === target || [...outletKeysOf(draft, request.target)].some((key) => keys.has(key))
     if (same) endRequest(draft, request.id)

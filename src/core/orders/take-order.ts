@@ -60,7 +60,7 @@ function pauseRecovery(draft: Draft, order: Extract<OperatorRequest, { order: 'p
 
 function resumeRecovery(draft: Draft, order: Extract<OperatorRequest, { order: 'resume' }>): void {
   if (!requireKnownHost(draft, order, order.target)) return
-  const pauses = Object.values(draft.state.claims).filter(
+  const pauses = Object.values(draft.state.requests).filter(
     ({ purpose, goal, target }) => purpose === 'operator' && goal === 'hands-off' && target === order.target,
   )
   for (const { id } of pauses) endRequest(draft, id)
@@ -91,7 +91,7 @@ function startMaintenance(draft: Draft, order: Extract<OperatorRequest, { order:
 }
 
 function endMaintenanceRequests(draft: Draft, host: string): number {
-  const requests = Object.values(draft.state.claims).filter(
+  const requests = Object.values(draft.state.requests).filter(
     ({ purpose, target }) => purpose === 'maintenance' && target === host,
   )
   for (const { id } of requests) endRequest(draft, id)
@@ -139,10 +139,10 @@ function acceptDevice(draft: Draft, order: Extract<OperatorRequest, { order: 'ac
       `There is no power device named ${order.device}. Configured devices: ${list(names) || 'none'}.`,
     )
   }
-  const owed = Object.values(draft.state.intents).find(({ legs }) =>
-    legs.some(({ ref }) => ref.device === order.device),
+  const owed = Object.values(draft.state.operations).find(({ outlets }) =>
+    outlets.some(({ ref }) => ref.device === order.device),
   )
-  if (owed !== undefined && owed.barrier === 'checking') {
+  if (owed !== undefined && owed.phase === 'checking') {
     return refuseOperatorRequest(
       draft,
       order,

@@ -12,7 +12,7 @@ function turnOn(host: Partial<HostPolicy> = {}, over: Partial<State> = {}) {
   const state = healthySiteState({ policy: { ...POLICY, mode: 'dry-run', hosts }, hostsNow, ...over })
   const order = { order: 'switch', by: 'anna', target: 'pve4', goal: 'on', reason: 'work', protected: false } as const
   const { effects, state: after } = decide(state, { kind: 'operator', order }, NOON)
-  return { answer: effects.find(({ kind }) => kind === 'answer'), effects, operations: Object.values(after.intents) }
+  return { answer: effects.find(({ kind }) => kind === 'answer'), effects, operations: Object.values(after.operations) }
 }
 
 describe('turning on a host that is down while its outlet is on', () => {
@@ -44,9 +44,9 @@ describe('turning on a host that is down while its outlet is on', () => {
 
   it('turning on a dead host starts it through a BMC that reports it as off', () => {
     const bmc = { device: 'strip', outlet: '3' }
-    const outlets = { 'strip/3': { key: 'strip/3', lastState: 'off', personOffSince: ago(MINUTE) } } as const
+    const outlets = { 'strip/3': { key: 'strip/3', lastState: 'off', manuallyOffSince: ago(MINUTE) } } as const
     const { operations } = turnOn({ levels: [[{ device: 'strip', outlet: '5' }], [bmc]] }, { outlets })
-    expect(operations).toMatchObject([{ kind: 'on', legs: [{ ref: bmc }] }])
+    expect(operations).toMatchObject([{ kind: 'on', outlets: [{ ref: bmc }] }])
   })
 
   it.each([

@@ -27,19 +27,19 @@ export function decideOwnBreadcrumb(
   const key = outletKey(debt)
   const outlet = state.outlets[key]
   if (outlet?.offOnPurpose !== undefined) return 'forget'
-  const operation = Object.values(state.intents).find(({ legs }) =>
-    legs.some(({ ref, offCommittedAt }) => outletKey(ref) === key && offCommittedAt !== undefined),
+  const operation = Object.values(state.operations).find(({ outlets }) =>
+    outlets.some(({ ref, offCommittedAt }) => outletKey(ref) === key && offCommittedAt !== undefined),
   )
   if (operation === undefined) {
     // A leader that has no record of the OFF command assumes that a person turned the outlet off, and would leave it
     // off.
     const mayBeOurs = known.mayBeLate || metaOf(state).forcedDryRun !== undefined
-    return outlet?.personOffSince === undefined || mayBeOurs ? 'pay' : 'forget'
+    return outlet?.manuallyOffSince === undefined || mayBeOurs ? 'pay' : 'forget'
   }
-  if (operation.id !== debt.intent || operation.kind === 'off') return 'forget'
+  if (operation.id !== debt.operation || operation.kind === 'off') return 'forget'
   // The leader may be unable to reach the device, so this instance turns the outlet on itself once the deadline has
   // passed.
   if (known.isInformed) return operation.mustBeOnBy !== undefined && reached(operation.mustBeOnBy, now) ? 'pay' : 'wait'
-  const isHolding = operation.barrier === 'all-off' || operation.barrier === 'holding'
+  const isHolding = operation.phase === 'all-off' || operation.phase === 'holding'
   return isHolding && sinceMs(state, debt.offAt, now) < debt.holdMs ? 'wait' : 'pay'
 }

@@ -1,4 +1,5 @@
 import { isDurable } from '../state/apply.ts'
+import { fromStoredCollection, fromStoredRow, toStoredCollection, toStoredRow } from '../state/stored-names.ts'
 import { type Change, DURABLE_COLLECTION_NAMES, type DurableName, type State } from '../state/types.ts'
 import { type EtcdEntries, ROWS_KEY_PREFIX } from './records.ts'
 
@@ -22,7 +23,7 @@ export const MAX_BATCH_ROWS = 100
 /** A character takes up to three bytes, so this many characters stay below etcd's request size limit. */
 const MAX_BATCH_CHARACTERS = 400_000
 
-/** Rows, indexed by their etcd keys. */
+/** Rows in their stored form, indexed by their etcd keys. */
 export type RowsByEtcdKey = ReadonlyMap<string, unknown>
 export type RowCheck = (collection: DurableName, value: unknown) => string | undefined
 
@@ -36,13 +37,19 @@ const COLLECTION_BY_ETCD_FOLDER = new Map(
 )
 
 export function rowKey(collection: string, key: string): string {
-  return `${ROWS_KEY_PREFIX}${ETCD_FOLDER_BY_COLLECTION.get(collection) ?? collection}/${key}`
+  return `${ROWS_KEY_PREFIX}${ETCD_FOLDER_BY_COLLECTION.get(collection) ?? toStoredCollection(collection)}/${key}`
 }
 
 /** Converts an etcd key and value to a state change. Its collection may be unknown to this version. */
 function changeFromEtcdEntry(path: string, value: unknown): Change {
   const [folder = '', ...key] = path.slice(ROWS_KEY_PREFIX.length).split('/')
-  return { collection: COLLECTION_BY_ETCD_FOLDER.get(folder) ?? folder, key: key.join('/'), value } as Change
+  const collection = COLLECTION_BY_ETCD_FOLDER.get(folder) ?? fromStoredCollection(folder)
+  return { collection, key: key.join('/'), value: fromStoredRow(collection, value) } as Change
+}
+
+/** Returns the etcd key of a row and the row in its stored form. */
+export function toEtcdEntry(collection: string, key: string, row: unknown): [path: string, storedRow: unknown] {
+  return [rowKey(collection, key), toStoredRow(collection, row)]
 }
 
 export function isReplicatedChange(change: Change): boolean {
@@ -56,7 +63,7 @@ export function isSharedKey(path: string): boolean {
 
 export function sharedRows(state: State): RowsByEtcdKey {
   const rows = DURABLE_COLLECTION_NAMES.flatMap((name) =>
-    Object.entries(state[name]).map(([key, row]) => [rowKey(name, key), row] as const),
+    Object.entries(state[name]).map(([key, row]) => toEtcdEntry(name, key, row)),
   )
   return new Map(rows.filter(([path]) => isSharedKey(path)))
 }
@@ -91,7 +98,7 @@ export function diffAgainstEtcdRows(
  */
 function writePriorityOf(path: string): number {
   if (path.startsWith(rowKey('meta', ''))) return 0
-  return path.startsWith(rowKey('intents', '')) || path.startsWith(rowKey('commands', '')) ? 2 : 1
+  return path.startsWith(rowKey('operations', '')) || path.startsWith(rowKey('commands', '')) ? 2 : 1
 }
 
 /** Selects the pending rows for the next transaction. An undefined value deletes its row. */

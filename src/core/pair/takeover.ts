@@ -22,8 +22,10 @@ export const FLAPPING_WINDOW_MS = 1_800_000
  * operations are resumed.
  */
 export function recordTakeover(draft: Draft, { name, from, leaseMs }: Takeover): void {
-  const { inheritedDebts = {}, takeovers = [] } = metaOf(draft.state)
-  const debts = Object.fromEntries(Object.entries(inheritedDebts).filter(([, { until }]) => !reached(until, draft.now)))
+  const { inheritedPowerOns = {}, takeovers = [] } = metaOf(draft.state)
+  const debts = Object.fromEntries(
+    Object.entries(inheritedPowerOns).filter(([, { until }]) => !reached(until, draft.now)),
+  )
   for (const { operation, leg } of outletsPossiblyOff(draft.state)) {
     const heldMs = leg.offConfirmedAt === undefined ? 0 : sinceMs(draft.state, leg.offConfirmedAt, draft.now)
     // The former leader needs one lease period to notice that it has lost leadership, and then the time for two
@@ -32,11 +34,11 @@ export function recordTakeover(draft: Draft, { name, from, leaseMs }: Takeover):
     debts[outletKey(leg.ref)] = { operation: operation.id, until: later(draft.now, leftMs) }
   }
   draft.putMeta({
-    inheritedDebts: debts,
+    inheritedPowerOns: debts,
     takeovers: from === undefined ? [] : [...takeovers, draft.now].slice(-FLAPPING_TAKEOVERS),
   })
-  const open = Object.values(draft.state.intents).filter(({ barrier }) => barrier !== 'checking')
-  for (const { legs } of open) for (const leg of legs) forgetReading(draft, leg)
+  const open = Object.values(draft.state.operations).filter(({ phase }) => phase !== 'checking')
+  for (const { outlets } of open) for (const leg of outlets) forgetReading(draft, leg)
   const names = list(open.map(({ kind, target }) => `the ${OPERATION_NAMES[kind]} of ${target}`))
   const carries = open.length === 0 ? '' : ` It is resuming ${names}.`
   if (from === undefined || from === name) draft.report('pair-leading', `${name} is now the leader.${carries}`)
@@ -45,10 +47,10 @@ export function recordTakeover(draft: Draft, { name, from, leaseMs }: Takeover):
 
 /** Returns the outlets that a running power cycle may have turned off. */
 export function outletsPossiblyOff(state: State): { operation: PowerOperation; leg: OutletProgress }[] {
-  return Object.values(state.intents)
+  return Object.values(state.operations)
     .filter(({ kind }) => kind === 'cycle')
     .flatMap((operation) =>
-      operation.legs.filter((leg) => leg.offCommittedAt !== undefined).map((leg) => ({ operation, leg })),
+      operation.outlets.filter((leg) => leg.offCommittedAt !== undefined).map((leg) => ({ operation, leg })),
     )
 }
 
@@ -69,8 +71,8 @@ function forgetReading(draft: Draft, { ref }: OutletProgress): void {
  */
 export function extendPendingOffDeadlines(draft: Draft): void {
   const leavesMs = draft.state.policy.offLeavesWithinMs ?? OFF_SEND_DEADLINE_MS
-  for (const { id, legs } of Object.values(draft.state.intents)) {
-    for (const [index, { offMayLandUntil }] of legs.entries()) {
+  for (const { id, outlets } of Object.values(draft.state.operations)) {
+    for (const [index, { offMayLandUntil }] of outlets.entries()) {
       if (offMayLandUntil !== undefined)
         updateOutletProgress(draft, id, index, { offMayLandUntil: later(offMayLandUntil, leavesMs) })
     }

@@ -94,7 +94,7 @@ function evaluateLocalAlerts(draft: Draft, input: Input): void {
 function evaluateAllAlerts(draft: Draft, before: State, input: Input): void {
   const { ups } = draft.state.policy
   if (ups !== undefined) reportUpsProblems(draft, ups)
-  for (const operation of Object.values(draft.state.intents)) followOperation(draft, operation)
+  for (const operation of Object.values(draft.state.operations)) followOperation(draft, operation)
   expireRequests(draft)
   watchStorms(draft)
   updateBuiltInAlerts(draft, before, input)
@@ -105,26 +105,26 @@ function evaluateAllAlerts(draft: Draft, before: State, input: Input): void {
  * alert is raised if they stay off.
  */
 function followOperation(draft: Draft, operation: PowerOperation): void {
-  const { id, legs, barrier, mustBeOnBy } = operation
+  const { id, outlets, phase, mustBeOnBy } = operation
   if (operation.kind !== 'cycle') return
-  const isOn = legs.every(({ ref, offCommittedAt }) => {
+  const isOn = outlets.every(({ ref, offCommittedAt }) => {
     if (offCommittedAt === undefined) return true
     const reading = draft.state.devicesNow[ref.device]?.readings[ref.outlet]
     return reading?.state === 'on' && reached(later(offCommittedAt, operation.holdMs), reading.at)
   })
   if (isOn) {
-    draft.put('intents', id, undefined)
-    endRequest(draft, operation.claim.id)
-    for (const { name, bootGraceMs } of legs.flatMap(({ ref }) => hostsOnOutlet(draft.state, ref))) {
+    draft.put('operations', id, undefined)
+    endRequest(draft, operation.request.id)
+    for (const { name, bootGraceMs } of outlets.flatMap(({ ref }) => hostsOnOutlet(draft.state, ref))) {
       draft.putRecord(name, { bootGraceUntil: later(draft.now, bootGraceMs) })
     }
-  } else if (barrier !== 'stuck' && mustBeOnBy !== undefined) {
+  } else if (phase !== 'stuck' && mustBeOnBy !== undefined) {
     if (!reached(later(mustBeOnBy, draft.state.policy.deviceCheckMs), draft.now)) return
     const lastError = {
       code: 'not-leader',
       sentence: 'There is no known leader, and the outlet is not confirmed to be on.',
     }
-    const stuck = legs.map((leg): OutletProgress => ({ ...leg, step: 'turning-on', lastError }))
-    draft.put('intents', id, { ...operation, barrier: 'stuck', legs: stuck })
+    const stuck = outlets.map((leg): OutletProgress => ({ ...leg, step: 'turning-on', lastError }))
+    draft.put('operations', id, { ...operation, phase: 'stuck', outlets: stuck })
   }
 }

@@ -1,3 +1,4 @@
+import { toStoredState } from '../state/stored-names.ts'
 import type { State } from '../state/types.ts'
 import type { At } from '../time.ts'
 
@@ -17,4 +18,9 @@ export type Situation = {
 
 export function situationOf(state: State, at: At): Situation {
   return { format: SITUATION_FORMAT, version: SITUATION_VERSION, at, state }
+}
+
+/** Returns a snapshot as `state export` writes it, with the stored names that every version can read. */
+export function toExportedSituation(state: State, at: At): object {
+  return { ...situationOf(state, at), state: toStoredState(state) }
 }

@@ -23,22 +23,22 @@ import { describeRequest, endRequest, winningRequestOf } from './requests.ts'
 export const OUTLET_PREFIX = 'outlet:'
 
 /** Returns the start of a message, such as `Outlet strip/1 of pve2 is` or `Outlets a/1 and b/1 of pve2 are`. */
-export function outletSubjectPhrase({ target, legs }: PowerOperation): string {
-  const keys = list(legs.map(({ ref }) => outletKey(ref)))
+export function outletSubjectPhrase({ target, outlets }: PowerOperation): string {
+  const keys = list(outlets.map(({ ref }) => outletKey(ref)))
   const of = target.startsWith(OUTLET_PREFIX) ? '' : ` of ${target}`
-  return legs.length === 1 ? `Outlet ${keys}${of} is` : `Outlets ${keys}${of} are`
+  return outlets.length === 1 ? `Outlet ${keys}${of} is` : `Outlets ${keys}${of} are`
 }
 
 /** Starts or changes the power operation of each target according to its highest-priority request. */
 export function arbitratePowerRequests(draft: Draft): void {
-  const requested = requestedTargets(draft.state.claims)
-  const operated = operationsByTarget(draft.state.intents)
+  const requested = requestedTargets(draft.state.requests)
+  const operated = operationsByTarget(draft.state.operations)
   for (const target of requested) arbitrateTarget(draft, target)
   for (const target of operated.keys()) if (!requested.has(target)) arbitrateTarget(draft, target)
   restorePowerAfterExpiredRequests(draft)
 }
 
-const requestedTargets = cachedPerCollection((requests: State['claims']): ReadonlySet<string> => {
+const requestedTargets = cachedPerCollection((requests: State['requests']): ReadonlySet<string> => {
   const targets = new Set<string>()
   for (const { target, goal } of requestsIn(requests)) if (goal !== 'hands-off') targets.add(target)
   return targets
@@ -58,20 +58,21 @@ export function arbitrateTarget(draft: Draft, target: string): void {
 
 /** Adapts a running operation to the request that now has priority, without leaving the host partly switched. */
 function followWinningRequest(draft: Draft, operation: PowerOperation, winner: PowerRequest | undefined): void {
-  if (winner?.id === operation.claim.id) return
-  const own = draft.state.claims[operation.claim.id]
+  if (winner?.id === operation.request.id) return
+  const own = draft.state.requests[operation.request.id]
   if (winner !== undefined && (own === undefined || winner.purpose !== own.purpose || winner.goal !== own.goal)) {
     if (winner.goal === 'off') return convertOperation(draft, operation, 'off', winner)
     if (winner.goal === 'on' && operation.kind === 'off') return convertOperation(draft, operation, 'on', winner)
     if (winner.goal === 'on' && operation.kind === 'cycle')
       return endEarly(draft, operation, 'outranked', describeRequest(winner))
   }
-  if (own !== undefined || operation.barrier === 'all-on' || operation.barrier === 'stuck') return
+  if (own !== undefined || operation.phase === 'all-on' || operation.phase === 'stuck') return
   endEarly(draft, operation, 'claim-ended', `The request that started this operation (${operation.reason}) has ended.`)
 }
 
 function endEarly(draft: Draft, operation: PowerOperation, code: string, sentence: string): void {
-  if (operation.aborted === undefined) draft.put('intents', operation.id, { ...operation, aborted: { code, sentence } })
+  if (operation.aborted === undefined)
+    draft.put('operations', operation.id, { ...operation, aborted: { code, sentence } })
 }
 
 /**
@@ -84,23 +85,23 @@ function convertOperation(draft: Draft, operation: PowerOperation, kind: 'off' |
     return endEarly(draft, operation, 'outranked', describeRequest(request))
   }
   // A request for a power cycle is used only once, so the cycle must not resume when the request that replaced it ends.
-  if (draft.state.claims[operation.claim.id]?.goal === 'cycle') endRequest(draft, operation.claim.id)
-  const backToOff = kind === 'off' && (operation.barrier === 'all-on' || operation.barrier === 'stuck')
-  draft.put('intents', operation.id, {
+  if (draft.state.requests[operation.request.id]?.goal === 'cycle') endRequest(draft, operation.request.id)
+  const backToOff = kind === 'off' && (operation.phase === 'all-on' || operation.phase === 'stuck')
+  draft.put('operations', operation.id, {
     ...operation,
     kind,
     purpose: request.purpose,
     reason: request.reason,
-    claim: { id: request.id, revision: request.revision },
+    request: { id: request.id, revision: request.revision },
     aborted: undefined,
     finalProbe: undefined,
     verifiesMapping: undefined,
     overridesProtected: request.overridesProtected,
     turningOnSince: undefined,
-    onFailedTold: undefined,
+    onFailureReported: undefined,
     mustBeOnBy: kind === 'off' ? undefined : operation.mustBeOnBy,
-    barrier: kind === 'on' ? 'all-on' : backToOff ? 'all-off' : operation.barrier,
-    legs: operation.legs.map((leg): OutletProgress => {
+    phase: kind === 'on' ? 'all-on' : backToOff ? 'all-off' : operation.phase,
+    outlets: operation.outlets.map((leg): OutletProgress => {
       const restart = { ...leg, identityOk: undefined, attempts: 0, nextAt: undefined }
       if (kind === 'on') return { ...restart, step: 'turning-on' }
       if (backToOff) return { ...restart, step: 'turning-off', offMayLandUntil: undefined }
@@ -112,17 +113,17 @@ function convertOperation(draft: Draft, operation: PowerOperation, kind: 'off' |
     'claim-made',
     `${describeRequest(request)} now controls the running power operation on ${operation.target}.`,
     {
-      intent: operation.id,
+      operation: operation.id,
       host: operation.target,
     },
   )
 }
 
 export function operationOnTarget(state: State, target: string): PowerOperation | undefined {
-  return operationsByTarget(state.intents).get(target)
+  return operationsByTarget(state.operations).get(target)
 }
 
-const operationsByTarget = cachedPerCollection((operations: State['intents']) =>
+const operationsByTarget = cachedPerCollection((operations: State['operations']) =>
   indexByName(operationsIn(operations), ({ target }) => target),
 )
 
@@ -148,7 +149,7 @@ export function hostPolicyOfTarget(state: State, target: string): HostPolicy | u
 }
 
 function isOffForRequest(state: State, request: PowerRequest): boolean {
-  return outletsOffOnRequest(state.outlets).some(({ offOnPurpose }) => offOnPurpose?.claim === request.id)
+  return outletsOffOnRequest(state.outlets).some(({ offOnPurpose }) => offOnPurpose?.request === request.id)
 }
 
 /** Records a new power operation. Nothing is sent to a device in this step. */
@@ -173,8 +174,8 @@ function offOutlets(state: State, target: string, subject: HostPolicy | undefine
   const own = new Set(subject?.levels.flat().map(outletKey))
   return Object.values(state.outlets)
     .filter(
-      ({ key, offOnPurpose, personOffSince }) =>
-        offOnPurpose?.target === target || (own.has(key) && (offOnPurpose ?? personOffSince) !== undefined),
+      ({ key, offOnPurpose, manuallyOffSince }) =>
+        offOnPurpose?.target === target || (own.has(key) && (offOnPurpose ?? manuallyOffSince) !== undefined),
     )
     .map(({ key }) => parseOutletKey(key))
 }
@@ -203,24 +204,24 @@ export function createOperation(
     level,
     outage: draft.state.hosts[request.target]?.outage?.id,
     epoch: draft.state.meta.meta?.epoch ?? 0,
-    claim: { id: request.id, revision: request.revision },
+    request: { id: request.id, revision: request.revision },
     mappingHash: host?.mappingHash ?? request.target,
-    legs: refs.map((ref) => newOutletProgress(draft, request, ref)),
-    basis: [request.reason],
-    barrier: request.goal === 'on' ? 'all-on' : 'checking',
+    outlets: refs.map((ref) => newOutletProgress(draft, request, ref)),
+    evidence: [request.reason],
+    phase: request.goal === 'on' ? 'all-on' : 'checking',
     createdAt: draft.now,
     holdMs: request.holdMs ?? host?.offHoldMs ?? 0,
     ...(needsLook ? { finalProbe: { askedAt: draft.now } } : {}),
     ...(request.overridesProtected === true ? { overridesProtected: true } : {}),
     ...(request.verifiesMapping === true ? { verifiesMapping: true } : {}),
   }
-  draft.put('intents', operation.id, operation)
+  draft.put('operations', operation.id, operation)
   if (needsLook) draft.effect({ kind: 'probe', hosts: [request.target] })
   if (operation.kind === 'cycle') {
     draft.report(
       'cycle-planned',
-      `A power cycle of ${request.target} is planned (${outletList(operation.legs)}): ${request.reason}. The host will be probed again before anything is switched.`,
-      { host: request.target, intent: operation.id },
+      `A power cycle of ${request.target} is planned (${outletList(operation.outlets)}): ${request.reason}. The host will be probed again before anything is switched.`,
+      { host: request.target, operation: operation.id },
     )
   }
   draft.wakeIn(0)
@@ -248,7 +249,7 @@ function newOutletProgress(draft: Draft, { goal }: PowerRequest, ref: DeviceRef)
 function restorePowerAfterExpiredRequests(draft: Draft): void {
   for (const outlet of outletsOffOnRequest(draft.state.outlets)) {
     const off = outlet.offOnPurpose
-    if (off === undefined || draft.state.claims[off.claim] !== undefined) continue
+    if (off === undefined || draft.state.requests[off.request] !== undefined) continue
     if (
       operationOnTarget(draft.state, off.target) !== undefined ||
       winningRequestOf(draft.state, off.target) !== undefined
@@ -270,7 +271,7 @@ function restorePowerAfterExpiredRequests(draft: Draft): void {
       until: { at: later(draft.now, POWER_ON_REQUEST_TTL_MS) },
       madeAt: draft.now,
     }
-    draft.put('claims', request.id, request)
+    draft.put('requests', request.id, request)
     beginOperation(draft, request)
   }
 }

@@ -26,5 +26,5 @@ function isTurnedOffByHand(state: State, { levels: [supplies = []] }: HostPolicy
 
 const outletsTurnedOffByHand = cachedPerCollection(
   (outlets: State['outlets']) =>
-    new Set(Object.keys(outlets).filter((key) => outlets[key]?.personOffSince !== undefined)),
+    new Set(Object.keys(outlets).filter((key) => outlets[key]?.manuallyOffSince !== undefined)),
 )

@@ -21,7 +21,7 @@ export function holdLease(
 ): void {
   const until = { renewedAt: draft.now, ttlMs: TTL_MS }
   if (held === undefined) makeRequest(draft, { ...fields, goal: 'hands-off', until })
-  else if (needsRenewal(held, draft)) draft.put('claims', held.id, { ...held, revision: held.revision + 1, until })
+  else if (needsRenewal(held, draft)) draft.put('requests', held.id, { ...held, revision: held.revision + 1, until })
   draft.wakeIn(RENEW_AFTER_MS)
 }
 

@@ -11,7 +11,7 @@ import { offOnPurposePredicate } from './outlets.ts'
  * rather than by automatic recovery.
  */
 export function isManagedElsewhere(state: State, host: HostPolicy): boolean {
-  const takenBy = takenOverTargets(state.claims)
+  const takenBy = takenOverTargets(state.requests)
   return (takenBy !== undefined && isTakenOver(host, takenBy)) || offOnPurposePredicate(state)(host)
 }
 
@@ -19,7 +19,7 @@ export function isManagedElsewhere(state: State, host: HostPolicy): boolean {
  * The hosts and outlets that a feature other than recovery controls or wants to keep off. Paused hosts are excluded,
  * because a pause does not suppress alerts.
  */
-const takenOverTargets = cachedPerCollection((requests: State['claims']): ReadonlySet<string> | undefined => {
+const takenOverTargets = cachedPerCollection((requests: State['requests']): ReadonlySet<string> | undefined => {
   const targets = new Set<string>()
   for (const request of requestsIn(requests)) {
     if (request.purpose === 'recovery') continue

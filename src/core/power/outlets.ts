@@ -83,11 +83,11 @@ function isHostOffOnRequest(off: ReturnType<typeof offTargets>, { name, levels }
 
 /** Reports whether a power operation is switching the outlet. */
 export function isBeingSwitched(state: State, key: string): boolean {
-  return switchedOutlets(state.intents).has(key)
+  return switchedOutlets(state.operations).has(key)
 }
 
-const switchedOutlets = cachedPerCollection((operations: State['intents']) => {
-  return new Set(operationsIn(operations).flatMap(({ legs }) => legs.map(({ ref }) => outletKey(ref))))
+const switchedOutlets = cachedPerCollection((operations: State['operations']) => {
+  return new Set(operationsIn(operations).flatMap(({ outlets }) => outlets.map(({ ref }) => outletKey(ref))))
 })
 
 /** Records a successful poll of a power device: its identity and the state of each outlet. */
@@ -268,20 +268,20 @@ export function markMappingSuspect(draft: Draft, host: string, sentence: string)
 function recordExternalSwitch(draft: Draft, ref: DeviceRef, reading: Reading): void {
   const key = outletKey(ref)
   const before: OutletRecord = draft.state.outlets[key] ?? { key }
-  const wasOn = before.lastState === 'on' && before.personOffSince === undefined && before.offOnPurpose === undefined
+  const wasOn = before.lastState === 'on' && before.manuallyOffSince === undefined && before.offOnPurpose === undefined
   if (reading.state === 'unknown' || (reading.state === 'on' && wasOn) || isBeingSwitched(draft.state, key)) return
-  const wasOff = before.offOnPurpose !== undefined || before.personOffSince !== undefined
+  const wasOff = before.offOnPurpose !== undefined || before.manuallyOffSince !== undefined
   if (reading.state === 'on') draft.put('outlets', key, { key, lastState: 'on', timerUntil: before.timerUntil })
   const tripped = tripCauseOf(reading)
   // The device may report that its protection tripped only after it has reported the outlet as off.
-  if (reading.state === 'off' && before.personOffSince !== undefined && before.tripped === undefined && tripped) {
+  if (reading.state === 'off' && before.manuallyOffSince !== undefined && before.tripped === undefined && tripped) {
     draft.put('outlets', key, { ...before, tripped })
   }
   // Only a change of state is reported.
   if (wasOff === (reading.state === 'off')) return
   const about = { device: ref.device, outlet: ref.outlet, host: hostsOnOutlet(draft.state, ref)[0]?.name }
   if (reading.state === 'off') {
-    draft.put('outlets', key, { ...before, personOffSince: draft.now, lastState: 'off', tripped })
+    draft.put('outlets', key, { ...before, manuallyOffSince: draft.now, lastState: 'off', tripped })
     const mapped = about.host !== undefined || outletOf(draft.state, ref) !== undefined
     if (mapped) {
       const of = about.host === undefined ? '' : ` of ${about.host}`
@@ -295,13 +295,13 @@ function recordExternalSwitch(draft: Draft, ref: DeviceRef, reading: Reading): v
   }
   startBootGrace(draft, ref)
   if (before.offOnPurpose !== undefined) {
-    endRequest(draft, before.offOnPurpose.claim)
+    endRequest(draft, before.offOnPurpose.request)
     draft.report(
       'person-switched-on',
       `Outlet ${key} was turned back on by someone else: the request by ${before.offOnPurpose.by} to keep it off has ended.`,
       about,
     )
-  } else if (before.personOffSince !== undefined && about.host !== undefined) {
+  } else if (before.manuallyOffSince !== undefined && about.host !== undefined) {
     draft.report('person-switched-on', `Outlet ${key} of ${about.host} is on again.`, about)
   }
 }

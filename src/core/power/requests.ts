@@ -19,12 +19,12 @@ export function requestExpiryOf(until: RequestExpiry): At | undefined {
 }
 
 export function requestsForTarget(state: State, target: string): readonly PowerRequest[] {
-  const { byTarget, onAll } = requestsByTarget(state.claims)
+  const { byTarget, onAll } = requestsByTarget(state.requests)
   return byTarget.get(target) ?? onAll
 }
 
 /** Indexes the requests by target, in order. Requests for all hosts are included under every target. */
-const requestsByTarget = cachedPerCollection((requests: State['claims']) => {
+const requestsByTarget = cachedPerCollection((requests: State['requests']) => {
   const byTarget = new Map<string, PowerRequest[]>()
   const onAll: PowerRequest[] = []
   for (const request of requestsIn(requests)) {
@@ -65,24 +65,24 @@ function outranks(a: PowerRequest, b: PowerRequest): boolean {
 
 export function makeRequest(draft: Draft, fields: Omit<PowerRequest, 'id' | 'revision' | 'madeAt'>): PowerRequest {
   const request: PowerRequest = { ...fields, id: draft.newId('claim'), revision: 1, madeAt: draft.now }
-  draft.put('claims', request.id, request)
+  draft.put('requests', request.id, request)
   return request
 }
 
 export function endRequest(draft: Draft, id: string): void {
-  if (draft.state.claims[id] !== undefined) draft.put('claims', id, undefined)
+  if (draft.state.requests[id] !== undefined) draft.put('requests', id, undefined)
 }
 
 /** Ends the expired requests, and schedules a wake-up for the next expiry. */
 export function expireRequests(draft: Draft): void {
-  for (const request of requestsIn(draft.state.claims)) {
+  for (const request of requestsIn(draft.state.requests)) {
     const end = requestExpiryOf(request.until)
     if (end === undefined || hasRunningCycle(draft.state, request.id)) continue
     if (!reached(end, draft.now) && !hasOutlivedDuration(draft, request, end)) {
       draft.wakeBy(end)
       continue
     }
-    draft.put('claims', request.id, undefined)
+    draft.put('requests', request.id, undefined)
     draft.report('claim-ended', `${describeRequest(request)} has expired.`, eventHostOfRequest(request))
   }
 }
@@ -101,12 +101,12 @@ function hasOutlivedDuration(draft: Draft, request: PowerRequest, end: At): bool
 
 /** Reports whether a power cycle is running for the request. The request must not expire until that cycle ends. */
 function hasRunningCycle(state: State, request: string): boolean {
-  return cyclingRequests(state.intents).has(request)
+  return cyclingRequests(state.operations).has(request)
 }
 
-const cyclingRequests = cachedPerCollection((operations: State['intents']) => {
+const cyclingRequests = cachedPerCollection((operations: State['operations']) => {
   const cycles = operationsIn(operations).filter(({ kind }) => kind === 'cycle')
-  return new Set(cycles.map(({ claim: request }) => request.id))
+  return new Set(cycles.map(({ request }) => request.id))
 })
 
 export function describeRequest(request: PowerRequest): string {

@@ -29,7 +29,7 @@ const PLANNED_WORK = { planned: true, severity: 'info' } as const
  */
 export function hostCauses(site: Site, taken: ReadonlySet<string>): readonly Cause[] {
   const { state } = site
-  const requests = Map.groupBy(requestsIn(state.claims), ({ target }) => target)
+  const requests = Map.groupBy(requestsIn(state.requests), ({ target }) => target)
   const causes: Cause[] = []
   const unknown: LiveHostState[] = []
   for (const host of state.policy.hosts) {
@@ -109,12 +109,12 @@ function describeRecovery(site: Site, host: HostPolicy, seen: LiveHostState): Pi
   const operation = operationOnTarget(state, host.name)
   const cycles = record?.outage?.cycles ?? 0
   const counted = (cycle: number) => `Power-cycling it (${cycle} of ${state.policy.maxCyclesPerOutage})`
-  if (operation?.barrier === 'stuck' || operation?.onFailedTold === true)
+  if (operation?.phase === 'stuck' || operation?.onFailureReported === true)
     return { doing: 'The watchdog is still trying to turn its outlet on' }
   if (operation !== undefined) {
     const due = expectedReturn(site, operation, host.bootGraceMs)
     if (operation.purpose !== 'recovery') return { doing: `${SWITCHING[operation.kind]} on request`, due }
-    return { doing: counted(operation.barrier === 'checking' ? cycles + 1 : Math.max(1, cycles)), due }
+    return { doing: counted(operation.phase === 'checking' ? cycles + 1 : Math.max(1, cycles)), due }
   }
   if (record?.bootGraceUntil !== undefined && !reached(record.bootGraceUntil, now)) {
     const after = cycles === 0 ? '' : ` after power cycle ${cycles} of ${state.policy.maxCyclesPerOutage}`
@@ -192,7 +192,7 @@ function describeRequestedOperation(
 function beingSwitched(site: Site, target: string, requests: readonly PowerRequest[], bootMs: number) {
   const operation = operationOnTarget(site.state, target)
   if (operation === undefined || operation.purpose === 'recovery') return undefined
-  const request = requests.find(({ id }) => id === operation.claim.id)
+  const request = requests.find(({ id }) => id === operation.request.id)
   return {
     ...PLANNED_WORK,
     title: `${nameOf(target)} is being ${operation.kind === 'cycle' ? 'power-cycled' : `switched ${operation.kind}`} on request`,
@@ -231,7 +231,7 @@ function nameOf(target: string): string {
 }
 
 function outletCauses(site: Site, requests: ReadonlyMap<string, readonly PowerRequest[]>): readonly Cause[] {
-  const targets = new Set([...requests.keys(), ...operationsIn(site.state.intents).map(({ target }) => target)])
+  const targets = new Set([...requests.keys(), ...operationsIn(site.state.operations).map(({ target }) => target)])
   return [...targets].flatMap((target): Cause[] => {
     if (!target.startsWith(OUTLET_PREFIX)) return []
     const those = requests.get(target) ?? []
@@ -280,7 +280,9 @@ function unknownCause(unknown: readonly LiveHostState[]): readonly Cause[] {
 }
 
 function pauseCauses({ state }: Site): readonly Cause[] {
-  const pauses = requestsIn(state.claims).filter(({ purpose, goal }) => purpose === 'operator' && goal === 'hands-off')
+  const pauses = requestsIn(state.requests).filter(
+    ({ purpose, goal }) => purpose === 'operator' && goal === 'hands-off',
+  )
   return [...new Map(pauses.map((request) => [request.target, request]))].map(([target, request]) => ({
     ...describeRequest(request, 'ends'),
     id: `pause/${target}`,

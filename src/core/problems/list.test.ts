@@ -117,7 +117,7 @@ const MAINTENANCE: PowerRequest = {
 }
 
 test('a host in maintenance is planned work with an expected end, until something unexpected happens', () => {
-  const state = withDown(['pve4'], { claims: { 'claim-1': MAINTENANCE } })
+  const state = withDown(['pve4'], { requests: { 'claim-1': MAINTENANCE } })
   expect(list(state, firing('PveVotesMissing', {}, {}, 'warning'))).toMatchObject([
     { title: 'pve4 is in maintenance', planned: true, severity: 'info', needsPerson: false, due: { what: 'ends' } },
   ])

@@ -29,7 +29,7 @@ export function powerCause(site: Site): Cause | undefined {
     detail: batteries.map((battery) => describeBattery(site, battery)).join(' ') || undefined,
   }
   if (outage === undefined) return { ...common, planned: false, severity: 'warning' }
-  const leased = requestsIn(state.claims).flatMap(({ purpose, target }) => (purpose === 'ups' ? [target] : []))
+  const leased = requestsIn(state.requests).flatMap(({ purpose, target }) => (purpose === 'ups' ? [target] : []))
   const away = hostsIn(outage, 'stopping-guests', 'shutting-down', 'off', 'not-off', 'starting', 'on')
   const back = hostsIn(outage, 'on').filter((host) => state.hostsNow[host]?.verdict === 'up')
   const reach = {

@@ -28,7 +28,7 @@ export function updateCause({ state, now }: Site): Cause | undefined {
   const run = activeUpdateRun(state)
   if (run === undefined) return undefined
   const current = currentHost(run)
-  const hosts = requestsIn(state.claims).flatMap(({ purpose, target }) => (purpose === 'update' ? [target] : []))
+  const hosts = requestsIn(state.requests).flatMap(({ purpose, target }) => (purpose === 'update' ? [target] : []))
   const isAway = current !== undefined && hosts.includes(current.host) && current.reboot !== undefined
   const done = run.hosts.filter(({ step }) => step === 'finished').length
   const common = {

@@ -38,8 +38,8 @@ export function changesToUndo(run: UpdateRun): readonly string[] {
   const away = guests.filter(({ step }) => step === 'leaving' || step === 'away').map(({ name }) => name)
   return [
     ...(maintenance ? [`${host} is in HA maintenance`] : []),
-    ...(haRelease?.way === 'disarm' ? ['HA is disarmed'] : []),
-    ...(haRelease?.way === 'ignore'
+    ...(haRelease?.method === 'disarm' ? ['HA is disarmed'] : []),
+    ...(haRelease?.method === 'ignore'
       ? haRelease.services.map(({ sid, request }) => `the HA resource ${sid} is set to ignored instead of ${request}`)
       : []),
     ...(noout ? ['Ceph’s noout flag is set'] : []),

@@ -37,7 +37,7 @@ export function planNeedsHaDisarmed(state: State, cluster: string): boolean {
   if (outage === undefined || outage.dryRun) return false
   const hosts = Object.values(outage.hosts).filter((host) => host.cluster === cluster)
   if (outage.phase === 'on-battery') return hosts.length > 0
-  return outage.toldNotBack !== true && !hosts.every(isIdle)
+  return outage.notBackReported !== true && !hosts.every(isIdle)
 }
 
 const HOST_DOWN_STEPS: ReadonlySet<string> = new Set(['shutting-down', 'off', 'not-off', 'starting'])

@@ -64,9 +64,9 @@ export function powerSourceOf(state: State, unit: UpsUnitPolicy, now: At): UpsPo
   if (row === undefined) return 'unknown'
   if (hasFreshStatus(state, unit, now)) return row.supply
   if (row.supply === 'unknown') return 'unknown'
-  const silentSince = state.upsNow[unit.name]?.silentSince ?? row.heardAt
+  const silentSince = state.upsNow[unit.name]?.silentSince ?? row.lastReplyAt
   if (row.supply === 'battery') {
-    const noReplyMs = Math.max(elapsedMs(row.heardAt, now), elapsedMs(silentSince, now))
+    const noReplyMs = Math.max(elapsedMs(row.lastReplyAt, now), elapsedMs(silentSince, now))
     return noReplyMs <= batteryEmptyAfterMs(row) ? 'battery' : 'unknown'
   }
   return elapsedMs(silentSince, now) <= UNRESPONSIVE_UPS_BLOCK_MS ? 'unknown' : 'mains'
@@ -83,7 +83,7 @@ export function whyUpsNoLongerBlocks(state: State, unit: UpsUnitPolicy, now: At)
   if (silentSince === undefined || powerSourceOf(state, unit, now) !== 'unknown') return undefined
   const row = state.upsUnits[unit.name]
   const ownMs = elapsedMs(silentSince, now)
-  const noReplyMs = Math.max(ownMs, row === undefined ? 0 : elapsedMs(row.heardAt, now))
+  const noReplyMs = Math.max(ownMs, row === undefined ? 0 : elapsedMs(row.lastReplyAt, now))
   const emptyMs = batteryEmptyAfterMs(row)
   if (ownMs <= UNRESPONSIVE_UPS_BLOCK_MS || noReplyMs <= emptyMs) return undefined
   const others = state.policy.ups?.units ?? []

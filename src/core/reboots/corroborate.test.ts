@@ -17,7 +17,7 @@ const event = (code: Event['code'], afterMs: number, about: Partial<Event> = {})
 
 describe('evidence from the event history', () => {
   it('a power cycle by the watchdog counts only for the same host and time window', () => {
-    const cycle = event('cycle-begun', 4 * MINUTE, { host: 'pve1', intent: 'plan-7' })
+    const cycle = event('cycle-begun', 4 * MINUTE, { host: 'pve1', operation: 'plan-7' })
     expect(evidenceFromEvents('pve1', window, [cycle])).toEqual({
       ownCycle: { operation: 'plan-7', reason: 'cycle-begun of pve1' },
     })

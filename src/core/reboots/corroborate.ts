@@ -36,7 +36,7 @@ export function evidenceFromEvents(
   const off = near.findLast((event) => event.host === host && MANUAL_OFF_EVENTS.includes(event.code))
   const together = hostsDownAtSameTime(host, near)
   return {
-    ...(own === undefined ? {} : { ownCycle: { operation: own.intent ?? own.code, reason: own.sentence } }),
+    ...(own === undefined ? {} : { ownCycle: { operation: own.operation ?? own.code, reason: own.sentence } }),
     outletOff: off?.sentence,
     ...(together.length === 0 ? {} : { diedTogether: together }),
   }

@@ -96,8 +96,8 @@ function describeNextAction(state: State, host: HostPolicy, now: At): Explanatio
 }
 
 function describeNextOperationStep(operation: PowerOperation, now: At): Explanation['next'] {
-  const outlets = outletList(operation.legs)
-  switch (operation.barrier) {
+  const outlets = outletList(operation.outlets)
+  switch (operation.phase) {
     case 'checking':
       return {
         sentence: `${operation.target} and ${outlets} are being checked once more before anything is switched.`,
@@ -113,7 +113,7 @@ function describeNextOperationStep(operation: PowerOperation, now: At): Explanat
     }
     case 'all-on':
     case 'stuck': {
-      const error = operation.legs.find(({ lastError }) => lastError !== undefined)?.lastError
+      const error = operation.outlets.find(({ lastError }) => lastError !== undefined)?.lastError
       const trouble = error === undefined ? '' : ` Last error: ${error.sentence}`
       return { sentence: `${outletSubjectPhrase(operation)} being turned on.${trouble}` }
     }

@@ -28,10 +28,10 @@ export function watchVerification(draft: Draft, host: HostPolicy, now: LiveHostS
   if (reached(verifying.until, draft.now)) {
     draft.putRecord(host.name, { verifying: undefined })
     const sentence = `${host.name} did not boot in time, so its outlet mapping could not be verified. Check the host.`
-    return draft.report('mapping-unproven', sentence, { host: host.name, intent: verifying.intent })
+    return draft.report('mapping-unproven', sentence, { host: host.name, operation: verifying.operation })
   }
-  if (!verifying.sawSilence && isUnresponsiveSince(now, verifying)) {
-    draft.putRecord(host.name, { verifying: { ...verifying, sawSilence: true } })
+  if (!verifying.stoppedResponding && isUnresponsiveSince(now, verifying)) {
+    draft.putRecord(host.name, { verifying: { ...verifying, stoppedResponding: true } })
   }
   draft.wakeBy(verifying.until)
 }
@@ -94,8 +94,8 @@ export function measuredSince({ state, now }: Draft, at: At | undefined): number
  * verified or recovered by a cycle. This runs once, so outlets configured later still need proof.
  */
 export function migrateProvenOutlets(draft: Draft): void {
-  if (metaOf(draft.state).notesProofs === true) return
-  draft.putMeta({ notesProofs: true })
+  if (metaOf(draft.state).recordsProvenOutlets === true) return
+  draft.putMeta({ recordsProvenOutlets: true })
   for (const { name, levels } of draft.state.policy.hosts) {
     const { cycleTimes, outage, mappingSuspect, mappingVerifiedAt } = hostRecordOf(draft.state, name)
     const cameBack = cycleTimes.length > 0 && (outage === undefined || outage.recoveredAt !== undefined)
@@ -110,8 +110,8 @@ function isUnresponsiveSince({ failures, latest }: LiveHostState, { since }: Map
 }
 
 function finishVerification(draft: Draft, host: HostPolicy, verifying: MappingVerification): void {
-  const about = { host: host.name, intent: verifying.intent }
-  const boot = verifying.sawSilence ? 'new' : bootStatusSincePowerCut(draft, host, verifying)
+  const about = { host: host.name, operation: verifying.operation }
+  const boot = verifying.stoppedResponding ? 'new' : bootStatusSincePowerCut(draft, host, verifying)
   if (boot === 'unknown' && !reached(verifying.until, draft.now)) return draft.wakeBy(verifying.until)
   if (boot === 'new') {
     draft.putRecord(host.name, { verifying: undefined })
@@ -119,7 +119,7 @@ function finishVerification(draft: Draft, host: HostPolicy, verifying: MappingVe
     const { outlets = primaryOutletsOf(host), onAt, offAt } = verifying
     const times = { bootMs: measuredSince(draft, onAt), downMs: measuredSince(draft, offAt) }
     recordProof(draft, host.name, { at: draft.now, by: 'test', outlets, ...times })
-    const how = verifying.sawSilence
+    const how = verifying.stoppedResponding
       ? 'went down and came back when its outlet was power-cycled'
       : 'booted when its outlet was turned on'
     return draft.report('mapping-verified', `${host.name} ${how}: the mapping is verified.`, about)

@@ -40,9 +40,9 @@ export type HostRecord = {
   readonly proofs?: readonly RecoveryProof[]
   /** Set while a supervised cycle waits for the host to respond again. */
   readonly verifying?: {
-    readonly intent: string
+    readonly operation: string
     readonly outlets?: readonly string[]
-    readonly sawSilence: boolean
+    readonly stoppedResponding: boolean
     /** The times at which the outlets were verified off and turned on. `since` is when they were verified on. */
     readonly offAt?: At
     readonly onAt?: At
@@ -65,7 +65,7 @@ export type Outage = {
   readonly recoveredAt?: At
   /** The time at which the host last went down again after recovering during this outage. */
   readonly relapsedAt?: At
-  readonly limitTold?: boolean
+  readonly limitReported?: boolean
   /** The outlets of the last completed power cycle. */
   readonly cycledBy?: readonly string[]
   /** The time at which the last power cycle turned the outlets on. */
@@ -89,14 +89,14 @@ export type PinnedDeviceIdentity = {
 export type OutletRecord = {
   readonly key: string
   /** The time since which the outlet has been off without the watchdog having turned it off. */
-  readonly personOffSince?: At
+  readonly manuallyOffSince?: At
   /**
    * The reason why the device's protection turned the outlet off. It is kept until the outlet is on again, because a
    * device stops reporting it after cooling down.
    */
   readonly tripped?: string
   /** The request that keeps the outlet off. The outlet is turned on again when the request ends. */
-  readonly offOnPurpose?: { readonly claim: string; readonly target: string; readonly by: string; readonly at: At }
+  readonly offOnPurpose?: { readonly request: string; readonly target: string; readonly by: string; readonly at: At }
   readonly lastState?: 'on' | 'off' | 'unknown'
   /** The time until which a device timer that could not be disarmed may turn the outlet on. */
   readonly timerUntil?: At
@@ -114,12 +114,12 @@ export type Meta = {
   /** The last reported number of nodes in each Proxmox cluster. */
   readonly clusterSizes?: Readonly<Record<string, number>>
   /** Whether proven outlets are recorded. It is undefined in a state from an older version. */
-  readonly notesProofs?: boolean
+  readonly recordsProvenOutlets?: boolean
   /**
    * The outlets that former leaders may still turn on, and the times of recent takeovers. Both are used only with
    * several instances.
    */
-  readonly inheritedDebts?: Readonly<Record<string, FormerLeaderPendingPowerOn>>
+  readonly inheritedPowerOns?: Readonly<Record<string, FormerLeaderPendingPowerOn>>
   readonly takeovers?: readonly At[]
 }
 
@@ -128,8 +128,8 @@ const rowsOfType = <Row>(): Record<string, Row> => ({})
 /** The durable collections and the types of their rows. Every other list of them is derived from this one. */
 const DURABLE_COLLECTIONS = {
   hosts: rowsOfType<HostRecord>(),
-  claims: rowsOfType<PowerRequest>(),
-  intents: rowsOfType<PowerOperation>(),
+  requests: rowsOfType<PowerRequest>(),
+  operations: rowsOfType<PowerOperation>(),
   commands: rowsOfType<Command>(),
   pins: rowsOfType<PinnedDeviceIdentity>(),
   outlets: rowsOfType<OutletRecord>(),
@@ -334,7 +334,7 @@ export type Event = {
   readonly host?: string
   readonly device?: string
   readonly outlet?: string
-  readonly intent?: string
+  readonly operation?: string
   /** The guest as `CLUSTER/qemu/100`, for the labels of the notification. It is not stored. */
   readonly guest?: string
   readonly guards?: readonly string[]
@@ -433,7 +433,7 @@ export type Input =
   | { readonly kind: 'wake' }
 
 export type FoundBreadcrumb = {
-  readonly intent: string
+  readonly operation: string
   readonly target: string
   readonly device: string
   readonly outlet: string
@@ -475,13 +475,13 @@ export type Effect =
   | { readonly kind: 'action'; readonly action: PlanAction }
   | { readonly kind: 'update-action'; readonly action: UpdateAction }
   | ({ readonly kind: 'wake-on-lan'; readonly host: string } & WakeOnLan)
-  | { readonly kind: 'breadcrumb-remove'; readonly intent: string }
+  | { readonly kind: 'breadcrumb-remove'; readonly operation: string }
   | {
       readonly kind: 'answer'
       readonly ok: boolean
       readonly code: string
       readonly sentence: string
-      readonly intent?: string
+      readonly operation?: string
     }
 
 export type Decision = {

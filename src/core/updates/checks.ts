@@ -49,7 +49,7 @@ export function clusterBlockers(state: State, context: HostContext, now: At): Ho
 }
 
 function nodeBlockers(state: State, { site, node: own }: HostContext): Hold[] {
-  const switched = Object.values(state.intents).map(({ target }) => target)
+  const switched = Object.values(state.operations).map(({ target }) => target)
   return site.nodes.flatMap(({ node, host = '', online, stopping, inMaintenance }) => {
     if (!online) return [{ code: 'node-offline', sentence: `${node} is offline.` }]
     return [
@@ -63,7 +63,7 @@ function nodeBlockers(state: State, { site, node: own }: HostContext): Hold[] {
 }
 
 function isDisarmedByUpdate(state: State): boolean {
-  return activeUpdateRun(state)?.hosts.some(({ haRelease }) => haRelease?.way === 'disarm') === true
+  return activeUpdateRun(state)?.hosts.some(({ haRelease }) => haRelease?.method === 'disarm') === true
 }
 
 /** Checks that the cluster keeps quorum and stays observable without this node. A single node is exempt. */

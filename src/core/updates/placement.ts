@@ -48,7 +48,7 @@ export function placeGuests(policy: UpdatesPolicy, context: HostContext, reboots
       // The obstacle is only temporary if a node is offline, because that node may have room for the guest once it is
       // back.
       const lasting = tie !== undefined || others.every(acceptsGuests)
-      if (placement.way === 'blocked')
+      if (placement.handling === 'blocked')
         objections.push({ code: 'guest-unmovable', sentence: placement.sentence, lasting })
       continue
     }
@@ -120,7 +120,7 @@ function whyNotMigrationTarget(
 }
 
 function placement({ guest, name }: UpdateGuest, way: GuestHandling, words: string): Placement {
-  return { guest, name, way, sentence: `${guestTitle(name, guest)} ${words}.` }
+  return { guest, name, handling: way, sentence: `${guestTitle(name, guest)} ${words}.` }
 }
 
 function migrationPlacement(guest: UpdateGuest, target: string, byHa: boolean): Placement {

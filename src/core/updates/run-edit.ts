@@ -217,7 +217,7 @@ export class UpdateRunEditor {
       kind: 'update-action',
       action: { id, cluster, host, work, limitMs },
     }))
-    const lastAction = { ...sent, id: sent.errand, what, subject, epoch: metaOf(draft.state).epoch, at: draft.now }
+    const lastAction = { ...sent, id: sent.actionId, what, subject, epoch: metaOf(draft.state).epoch, at: draft.now }
     this.setHost(marks)
     this.set({ turn: run.turn + 1, waiting: undefined, lastAction })
     const again = sent.attempts > 1 ? ` (attempt ${sent.attempts})` : ''

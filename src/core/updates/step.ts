@@ -64,7 +64,7 @@ function superviseProof(draft: Draft): void {
   const edit = new UpdateRunEditor(draft, policy, run.id)
   if (edit.isProving && powerFailureBlocker(draft.state, draft.now) !== undefined) {
     edit.endProof(false, 'ups-on-battery', 'It was cancelled because of a power failure.')
-    for (const { id } of Object.values(draft.state.claims).filter(isProofCut)) endRequest(draft, id)
+    for (const { id } of Object.values(draft.state.requests).filter(isProofCut)) endRequest(draft, id)
   }
   const { step } = edit.host
   const { load } = edit.proof
@@ -231,7 +231,7 @@ function renewUpdateLease(draft: Draft): void {
   const isUnderWay = host?.upgrade?.state === 'running' || (host?.step === 'booting' && !host.upSinceStop)
   const isAtWork = host?.startedAt !== undefined && host.step !== 'observing' && run?.paused === undefined
   const target = isUnderWay || isAtWork ? host?.host : undefined
-  const leases = Object.values(draft.state.claims).filter(
+  const leases = Object.values(draft.state.requests).filter(
     ({ purpose, goal }) => purpose === 'update' && goal === 'hands-off',
   )
   for (const lease of leases) if (lease.target !== target) endRequest(draft, lease.id)

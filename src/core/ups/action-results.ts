@@ -19,19 +19,19 @@ const ACCEPTED_RETRY_MS = 60_000
  */
 export function handleActionResult(edit: OutageEditor, action: string, result: ActionResult): void {
   for (const host of edit.hosts()) {
-    if (host.ask.errand === action) return handleHostResult(edit, host, result)
+    if (host.attempt.actionId === action) return handleHostResult(edit, host, result)
   }
   for (const cluster of Object.values(edit.outage.clusters)) {
-    if (cluster.haAsk.errand === action) return handleHaResult(edit, cluster, result)
-    if (cluster.cephAsk.errand === action) return handleCephResult(edit, cluster, result)
-    if (cluster.replicateAsk.errand === action) {
+    if (cluster.haAttempt.actionId === action) return handleHaResult(edit, cluster, result)
+    if (cluster.cephAttempt.actionId === action) return handleCephResult(edit, cluster, result)
+    if (cluster.replicationAttempt.actionId === action) {
       return edit.setCluster(cluster.cluster, {
-        replicateAsk: endAttempt(edit.draft, cluster.replicateAsk, result, backoff),
+        replicationAttempt: endAttempt(edit.draft, cluster.replicationAttempt, result, backoff),
       })
     }
   }
   for (const guest of Object.values(edit.outage.guests)) {
-    if (guest.ask.errand === action) return handleGuestResult(edit, guest, result)
+    if (guest.attempt.actionId === action) return handleGuestResult(edit, guest, result)
   }
 }
 
@@ -48,38 +48,38 @@ const backoff: Backoff = (outcome, attempts) => {
 function handleHostResult(edit: OutageEditor, host: HostProgress, result: ActionResult): void {
   const mayBoot = host.step === 'starting' && result.outcome !== 'failed'
   edit.setHost(host.host, {
-    ask: endAttempt(edit.draft, host.ask, result, backoff),
+    attempt: endAttempt(edit.draft, host.attempt, result, backoff),
     ...(mayBoot ? { switchedOnAt: wokenAt(host, edit.now) } : {}),
   })
 }
 
 function handleHaResult(
   edit: OutageEditor,
-  { cluster, ha, haAsk, haWay }: ClusterProgress,
+  { cluster, ha, haAttempt, haMethod }: ClusterProgress,
   result: ActionResult,
 ): void {
   if (result.outcome !== 'done')
-    return edit.setCluster(cluster, { haAsk: endAttempt(edit.draft, haAsk, result, backoff) })
-  if (ha === 'quieting') haWay === 'ignore' ? recordServicesIgnored(edit, cluster) : recordHaReleased(edit, cluster)
+    return edit.setCluster(cluster, { haAttempt: endAttempt(edit.draft, haAttempt, result, backoff) })
+  if (ha === 'quieting') haMethod === 'ignore' ? recordServicesIgnored(edit, cluster) : recordHaReleased(edit, cluster)
   else if (ha === 'arming') recordHaArmed(edit, cluster)
 }
 
-function handleCephResult(edit: OutageEditor, { cluster, cephAsk }: ClusterProgress, result: ActionResult): void {
+function handleCephResult(edit: OutageEditor, { cluster, cephAttempt }: ClusterProgress, result: ActionResult): void {
   if (result.outcome !== 'done')
-    return edit.setCluster(cluster, { cephAsk: endAttempt(edit.draft, cephAsk, result, backoff) })
+    return edit.setCluster(cluster, { cephAttempt: endAttempt(edit.draft, cephAttempt, result, backoff) })
   recordCephFlagsChanged(edit, cluster)
 }
 
 function handleGuestResult(edit: OutageEditor, guest: GuestProgress, result: ActionResult): void {
-  const ask = endAttempt(edit.draft, guest.ask, result, backoff)
+  const ask = endAttempt(edit.draft, guest.attempt, result, backoff)
   const key = guestKey(guest)
   if (result.outcome !== 'done') {
-    edit.setGuest(key, { ...guest, ask })
+    edit.setGuest(key, { ...guest, attempt: ask })
     // After an unclear outcome the action may still take effect, so the plan keeps waiting for the guest.
     if (result.outcome === 'failed') recordGuestBlocked(edit, key, result.sentence)
     return
   }
   if (guest.step === 'stopping') return recordGuestStopped(edit, guest)
   // The guest counts as started only once it is seen running, because HA accepts the command and starts it later.
-  edit.setGuest(key, { ...guest, ask })
+  edit.setGuest(key, { ...guest, attempt: ask })
 }

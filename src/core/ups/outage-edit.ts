@@ -80,8 +80,8 @@ export class OutageEditor {
   /** Reports an event, and also stores it in the record of the power failure. */
   report(code: EventCode, sentence: string, about: Omit<Partial<Event>, 'code' | 'sentence' | 'at'> = {}): void {
     this.draft.report(code, sentence, about)
-    const story = [...this.outage.story, { at: this.now, sentence }]
-    this.set({ story: story.slice(-MAX_OUTAGE_MESSAGES) })
+    const story = [...this.outage.timeline, { at: this.now, sentence }]
+    this.set({ timeline: story.slice(-MAX_OUTAGE_MESSAGES) })
   }
 }
 
@@ -94,10 +94,10 @@ export function newClusterProgress(cluster: string): ClusterProgress {
     cluster,
     ha: 'armed',
     haServices: [],
-    haAsk: NO_ATTEMPT,
+    haAttempt: NO_ATTEMPT,
     ceph: 'clear',
-    cephAsk: NO_ATTEMPT,
+    cephAttempt: NO_ATTEMPT,
     replicated: [],
-    replicateAsk: NO_ATTEMPT,
+    replicationAttempt: NO_ATTEMPT,
   }
 }

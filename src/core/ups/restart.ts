@@ -14,16 +14,16 @@ export function resumeOutageAfterRestart(edit: OutageEditor): void {
   for (const host of edit.hosts()) edit.setHost(host.host, hostProgressAfterRestart(edit, host))
   for (const cluster of Object.values(edit.outage.clusters)) {
     edit.setCluster(cluster.cluster, {
-      haAsk: resetForRetry(cluster.haAsk),
-      cephAsk: resetForRetry(cluster.cephAsk),
-      replicateAsk: resetForRetry(cluster.replicateAsk),
+      haAttempt: resetForRetry(cluster.haAttempt),
+      cephAttempt: resetForRetry(cluster.cephAttempt),
+      replicationAttempt: resetForRetry(cluster.replicationAttempt),
       ...(cluster.haSince === undefined ? {} : { haSince: clampToNow(cluster.haSince, now) }),
       ...(cluster.haFollowedAt === undefined ? {} : { haFollowedAt: clampToNow(cluster.haFollowedAt, now) }),
     })
   }
   for (const [key, guest] of Object.entries(edit.outage.guests)) {
     const asked = guest.stopAskedAt === undefined ? {} : { stopAskedAt: clampToNow(guest.stopAskedAt, now) }
-    edit.setGuest(key, { ...guest, ...asked, ask: resetForRetry(guest.ask) })
+    edit.setGuest(key, { ...guest, ...asked, attempt: resetForRetry(guest.attempt) })
   }
   if (isReboot) latchOldForcedShutdowns(edit)
   edit.draft.wakeIn(0)
@@ -53,11 +53,11 @@ function hostProgressAfterRestart(edit: OutageEditor, host: HostProgress): Parti
   const { now, state } = edit
   const part: Partial<HostProgress> = {
     since: clampToNow(host.since, now),
-    ask: resetForRetry(host.ask),
+    attempt: resetForRetry(host.attempt),
     lookedAt: undefined,
     ...(host.shutdownAt === undefined ? {} : { shutdownAt: clampToNow(host.shutdownAt, now) }),
     ...(host.offAt === undefined ? {} : { offAt: clampToNow(host.offAt, now) }),
-    ...(host.wayAt === undefined ? {} : { wayAt: clampToNow(host.wayAt, now) }),
+    ...(host.startMethodSince === undefined ? {} : { startMethodSince: clampToNow(host.startMethodSince, now) }),
     ...(host.switchedOnAt === undefined ? {} : { switchedOnAt: clampToNow(host.switchedOnAt, now) }),
     ...(mayHaveSwitchedOn(host) ? { switchedOnAt: now } : {}),
     ...(host.startBegunAt === undefined ? {} : { startBegunAt: clampToNow(host.startBegunAt, now) }),
@@ -74,8 +74,8 @@ function hostProgressAfterRestart(edit: OutageEditor, host: HostProgress): Parti
  * Reports whether a Wake-on-LAN packet may have been sent just before the restart. An earlier version did not record
  * the time.
  */
-function mayHaveSwitchedOn({ step, ask, switchedOnAt }: HostProgress): boolean {
-  return step === 'starting' && ask.attempts > 0 && (ask.errand !== undefined || switchedOnAt === undefined)
+function mayHaveSwitchedOn({ step, attempt, switchedOnAt }: HostProgress): boolean {
+  return step === 'starting' && attempt.attempts > 0 && (attempt.actionId !== undefined || switchedOnAt === undefined)
 }
 
 function resetForRetry(ask: Attempt): Attempt {
@@ -98,7 +98,7 @@ function clampToNow(at: At, now: At): At {
 
 function latchOldForcedShutdowns({ state, draft, now }: OutageEditor): void {
   for (const row of Object.values(state.upsUnits)) {
-    if (row.fsd === 'ordered' && row.heardAt.bootId !== now.bootId) {
+    if (row.fsd === 'ordered' && row.lastReplyAt.bootId !== now.bootId) {
       draft.put('upsUnits', row.unit, { ...row, fsd: 'latched' })
     }
   }

@@ -34,9 +34,9 @@ export function trackMainsState(edit: OutageEditor): void {
 
 function isOnBatteryAgain(edit: OutageEditor): boolean {
   const { policy, state, now } = edit
-  return edit.hosts().some(({ fed }) => {
-    if (isUnderForcedShutdown(state, fed)) return true
-    const rows = dischargingUpses(state, policy, fed, now)
+  return edit.hosts().some(({ hostPlan }) => {
+    if (isUnderForcedShutdown(state, hostPlan)) return true
+    const rows = dischargingUpses(state, policy, hostPlan, now)
     return rows.some(({ since, low }) => {
       const leftMs = policy.debounceMs - elapsedMs(since, now)
       if (leftMs > 0) edit.draft.wakeIn(leftMs)
@@ -51,7 +51,7 @@ function beginRestoreIfMainsStable(edit: OutageEditor): void {
   // UPS reports mains.
   const isCarried = edit
     .hosts()
-    .some(({ fed }) => isUnderForcedShutdown(state, fed) || onBattery(state, policy, fed, now))
+    .some(({ hostPlan }) => isUnderForcedShutdown(state, hostPlan) || onBattery(state, policy, hostPlan, now))
   if (isCarried) {
     if (outage.mainsBackAt !== undefined) edit.set({ mainsBackAt: undefined })
     return
@@ -109,7 +109,7 @@ function handleRepeatedMainsFailure(edit: OutageEditor): void {
   for (const host of edit.hosts()) edit.setHost(host.host, hostProgressAfterRepeatedFailure(edit, host))
   for (const [key, guest] of Object.entries(edit.outage.guests)) {
     if (guest.step === 'to-start' || guest.step === 'starting') {
-      edit.setGuest(key, { ...guest, step: 'stopped', ask: NO_ATTEMPT })
+      edit.setGuest(key, { ...guest, step: 'stopped', attempt: NO_ATTEMPT })
     }
   }
 }
@@ -133,9 +133,15 @@ function resetTimeOnBattery({ outage, state, now }: OutageEditor): Record<string
  */
 function hostProgressAfterRepeatedFailure(edit: OutageEditor, host: HostProgress): Partial<HostProgress> {
   endPlanCycleRequests(edit, host.host)
-  const fresh = { since: edit.now, ask: NO_ATTEMPT, startBegunAt: undefined, way: undefined, wayAt: undefined }
+  const fresh = {
+    since: edit.now,
+    attempt: NO_ATTEMPT,
+    startBegunAt: undefined,
+    startMethodIndex: undefined,
+    startMethodSince: undefined,
+  }
   if (host.step === 'on')
-    return { ...fresh, step: 'running', shutdownAt: undefined, offAt: undefined, toldLate: undefined }
+    return { ...fresh, step: 'running', shutdownAt: undefined, offAt: undefined, lateReported: undefined }
   if (host.step !== 'starting') return {}
   return { ...fresh, step: 'off', offAt: host.offAt ?? edit.now, rounds: undefined }
 }
@@ -175,15 +181,15 @@ function catchUpReplication(edit: OutageEditor): boolean {
     const late = site?.replication.filter(({ lastSyncMs }) => lastSyncMs < outage.startedAt.wallMs) ?? []
     if (late.length === 0) continue
     isDone = false
-    const { replicated, replicateAsk } = edit.cluster(cluster)
+    const { replicated, replicationAttempt } = edit.cluster(cluster)
     const next = late.find(({ job }) => !replicated.includes(job))
-    if (next === undefined || site?.trusted !== true || isInFlight(edit.draft, replicateAsk)) {
+    if (next === undefined || site?.trusted !== true || isInFlight(edit.draft, replicationAttempt)) {
       continue
     }
     const work = { do: 'replicate', cluster, node: next.node, job: next.job } as const
     edit.setCluster(cluster, {
       replicated: [...replicated, next.job],
-      replicateAsk: sendPlanAction(edit.draft, NO_ATTEMPT, work, REPLICATE_LIMIT_MS),
+      replicationAttempt: sendPlanAction(edit.draft, NO_ATTEMPT, work, REPLICATE_LIMIT_MS),
     })
   }
   if (!isDone) edit.draft.wakeIn(Math.max(0, REPLICATION_CATCH_UP_MS - elapsedMs(since, now)))
@@ -197,21 +203,21 @@ function clustersWithShutDownNodes(edit: OutageEditor): readonly string[] {
 }
 
 function reportStuck(edit: OutageEditor, missing: readonly HostProgress[]): void {
-  if (edit.outage.toldNotBack === true) return
-  edit.set({ toldNotBack: true })
+  if (edit.outage.notBackReported === true) return
+  edit.set({ notBackReported: true })
   const stuck = [
     ...missing.map((host) => `${host.host} ${isShutdownOver(host) ? describeWait(edit, host) : 'is not responding'}`),
-    ...Object.values(edit.outage.clusters).flatMap(({ cluster, ha, ceph, haAsk, cephAsk }) => [
+    ...Object.values(edit.outage.clusters).flatMap(({ cluster, ha, ceph, haAttempt, cephAttempt }) => [
       ...(ha === 'quiet' || ha === 'arming'
-        ? [`HA in cluster ${cluster} is not armed${errorSuffix(haAsk.lastError)}`]
+        ? [`HA in cluster ${cluster} is not armed${errorSuffix(haAttempt.lastError)}`]
         : []),
       ...(ceph === 'clear'
         ? []
-        : [`the Ceph flags in cluster ${cluster} are still set${errorSuffix(cephAsk.lastError)}`]),
+        : [`the Ceph flags in cluster ${cluster} are still set${errorSuffix(cephAttempt.lastError)}`]),
     ]),
     ...Object.values(edit.outage.guests)
       .filter(({ step }) => step !== 'running')
-      .map(({ name, guest, ask }) => `${guestTitle(name, guest)} is not running${errorSuffix(ask.lastError)}`),
+      .map(({ name, guest, attempt }) => `${guestTitle(name, guest)} is not running${errorSuffix(attempt.lastError)}`),
   ]
   edit.report(
     'power-return-stuck',
@@ -219,9 +225,9 @@ function reportStuck(edit: OutageEditor, missing: readonly HostProgress[]): void
   )
 }
 
-function describeWait(edit: OutageEditor, { fed }: HostProgress): string {
-  if (mayStart(edit, fed)) return 'is waiting for other hosts to start first'
-  return `will not start until UPS ${list(fed.units)} is on mains and has ${edit.policy.returnChargePercent} % charge`
+function describeWait(edit: OutageEditor, { hostPlan }: HostProgress): string {
+  if (mayStart(edit, hostPlan)) return 'is waiting for other hosts to start first'
+  return `will not start until UPS ${list(hostPlan.units)} is on mains and has ${edit.policy.returnChargePercent} % charge`
 }
 
 function errorSuffix(error: string | undefined): string {

@@ -35,7 +35,7 @@ function reportUrgentShutdown(edit: OutageEditor): void {
   const { state, policy, outage, now } = edit
   for (const host of edit.hosts()) {
     if (host.stage < 0 || isShutdownOver(host)) continue
-    const hurry = urgencyOf(state, policy, outage, host.fed, now)
+    const hurry = urgencyOf(state, policy, outage, host.hostPlan, now)
     if (hurry === undefined) continue
     if (outage.urgent?.code === hurry.because) return
     edit.set({ urgent: { at: now, code: hurry.because, sentence: hurry.sentence } })
@@ -88,7 +88,7 @@ function stageDueReasonForHost(edit: OutageEditor, host: HostProgress, index: nu
  */
 function mayStageBegin(edit: OutageEditor, index: number): boolean {
   const { state, policy, outage, now } = edit
-  const isInHurry = edit.hosts().some((host) => urgencyOf(state, policy, outage, host.fed, now) !== undefined)
+  const isInHurry = edit.hosts().some((host) => urgencyOf(state, policy, outage, host.hostPlan, now) !== undefined)
   return (
     isInHurry ||
     edit
@@ -108,7 +108,7 @@ function beginStage(edit: OutageEditor, index: number, due: DueReason, own: read
   edit.setStage(index, {
     begunAt: edit.now,
     why: due.sentence,
-    batteryHeardAt: own[0] && lastBatteryReportAt(edit, own[0].host),
+    lastOnBatteryAt: own[0] && lastBatteryReportAt(edit, own[0].host),
   })
   const names = own.map(({ host }) => host.host)
   const shed = stage.plan.shedTags
@@ -149,7 +149,7 @@ function stopShedGuests(edit: OutageEditor): void {
   const powered = shed.filter((guest) => {
     const host = guest.host === undefined ? undefined : edit.outage.hosts[guest.host]
     if (host === undefined || host.step !== 'running') return false
-    if (guest.step !== 'to-stop' || batteryOf(edit.state, edit.policy, edit.outage, host.fed, edit.now)) {
+    if (guest.step !== 'to-stop' || batteryOf(edit.state, edit.policy, edit.outage, host.hostPlan, edit.now)) {
       return shutdownValidityOf(edit, host, guest.stopAskedAt ?? edit.now) === 'applies'
     }
     // Mains returned before the shutdown was requested, so the guest never stopped.
@@ -180,8 +180,8 @@ function finishStages(edit: OutageEditor): void {
 function latchCompletedForcedShutdowns(edit: OutageEditor): void {
   for (const row of Object.values(edit.state.upsUnits)) {
     if (row.fsd !== 'ordered') continue
-    const fed = edit.hosts().filter(({ fed: { units }, stage }) => stage >= 0 && units.includes(row.unit))
-    const isDone = fed.every((host) => isShutdownOver(host) || !isUnderForcedShutdown(edit.state, host.fed))
+    const fed = edit.hosts().filter(({ hostPlan: { units }, stage }) => stage >= 0 && units.includes(row.unit))
+    const isDone = fed.every((host) => isShutdownOver(host) || !isUnderForcedShutdown(edit.state, host.hostPlan))
     if (isDone) edit.draft.put('upsUnits', row.unit, { ...row, fsd: 'latched' })
   }
 }

@@ -97,7 +97,7 @@ function newPowerOutage(draft: Draft, policy: UpsPolicy, rows: readonly StoredUp
     hosts: Object.fromEntries(policy.hosts.map((fed) => [fed.host, newHostProgress(state, policy, fed, now)])),
     clusters: {},
     guests: {},
-    story: [],
+    timeline: [],
   }
 }
 
@@ -115,12 +115,12 @@ export function newHostProgress(
     host: fed.host,
     cluster: cluster ?? '',
     node: node ?? fed.host,
-    fed,
+    hostPlan: fed,
     stage: policy.stages.findIndex(({ hosts }) => hosts.includes(fed.host)),
     takesPercent,
     step: 'running',
     since,
-    ask: NO_ATTEMPT,
+    attempt: NO_ATTEMPT,
   }
 }
 

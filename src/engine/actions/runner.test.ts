@@ -163,7 +163,7 @@ test('the runner waits for the guest to stop if the task only asked HA to stop i
 })
 
 describe('HA', () => {
-  const quiet: ActionWithCluster = { do: 'quiet-ha', cluster: 'home', way: 'disarm' }
+  const quiet: ActionWithCluster = { do: 'quiet-ha', cluster: 'home', method: 'disarm' }
 
   test('disarming HA succeeds only once it is seen disarmed and every LRM has released its watchdog', async () => {
     const { clock, cluster, run } = bench()
@@ -195,20 +195,20 @@ describe('HA', () => {
     const kept = { ...service, state: 'started' }
     cluster.next = viewsWith({ ha: { services: [kept] as unknown as HaStatus['services'] } })
     // The manager still restarts stopped guests at this point.
-    const ignoring = run({ ...quiet, way: 'ignore', services })
+    const ignoring = run({ ...quiet, method: 'ignore', services })
     await clock.pass(4_000)
     cluster.next = viewsWith({ ha: { services: [service] as unknown as HaStatus['services'] } })
     await clock.pass(2_000)
     expect((await ignoring).outcome).toBe('done')
-    const running = run({ do: 'arm-ha', cluster: 'home', way: 'ignore', services })
+    const running = run({ do: 'arm-ha', cluster: 'home', method: 'ignore', services })
     await clock.pass(4_000)
     const started = { ...service, state: 'started', requestState: 'started' }
     cluster.next = viewsWith({ ha: { services: [started] as unknown as HaStatus['services'] } })
     await clock.pass(2_000)
     expect((await running).outcome).toBe('done')
     expect(cluster.acts).toMatchObject([
-      { do: 'quiet-ha', way: 'ignore', services },
-      { do: 'arm-ha', way: 'ignore', services },
+      { do: 'quiet-ha', method: 'ignore', services },
+      { do: 'arm-ha', method: 'ignore', services },
     ])
   })
 
@@ -216,7 +216,7 @@ describe('HA', () => {
     const { cluster, run } = bench()
     cluster.answer = () => refused('forbidden')
     const two = [...services, { sid: 'vm:101', request: 'started' }]
-    const work: ActionWithCluster = { do: 'quiet-ha', cluster: 'home', way: 'ignore', services: two }
+    const work: ActionWithCluster = { do: 'quiet-ha', cluster: 'home', method: 'ignore', services: two }
     expect((await run(work)).outcome).toBe('failed')
     expect(cluster.acts).toHaveLength(1)
   })
@@ -358,8 +358,8 @@ describe('the gate', () => {
   })
 
   test.each<[Action['purpose'], Action['work']]>([
-    ['disarm', { do: 'quiet-ha', way: 'disarm' }],
-    ['arm-ha', { do: 'arm-ha', way: 'disarm' }],
+    ['disarm', { do: 'quiet-ha', method: 'disarm' }],
+    ['arm-ha', { do: 'arm-ha', method: 'disarm' }],
     ['order', { do: 'on-node', node: 'pve2', act: 'start-mux' }],
     ['order', { do: 'set-watchdog', device: undefined, ...VM }],
   ])('the runner allows an operator’s %s in dry-run and on a paused host', async (purpose, work) => {

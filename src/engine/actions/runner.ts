@@ -141,7 +141,7 @@ export class ActionRunner implements Actions {
     if (work.do === 'start-guest') return verifyStarted(watch, work.guest, outcome)
     if (!outcome.ok) return resultOfFailure(outcome)
     if (work.do === 'migrate-guest' && outcome.value?.ok !== true) return taskFailed('not-migrated', outcome.value)
-    return 'way' in work && limitMs !== undefined ? this.#verifyHa(watch, work, signal) : DONE
+    return 'method' in work && limitMs !== undefined ? this.#verifyHa(watch, work, signal) : DONE
   }
 
   async #runOnNode(cluster: string, node: string, act: NodeCommand, signal: AbortSignal): Promise<ActionResult> {
@@ -244,7 +244,7 @@ function hasHaApplied(watch: ClusterWatch, action: ActionOf<'quiet-ha' | 'arm-ha
   const newest = ha.sort((a, b) => b.at.wallMs - a.at.wallMs)[0]?.value
   if (newest === undefined) return false
   const isQuiet = action.do === 'quiet-ha'
-  if (action.way === 'disarm') {
+  if (action.method === 'disarm') {
     if (!isQuiet) return newest.armed === 'armed' || newest.armed === 'standby'
     return newest.armed === 'disarmed' && nodesHoldingWatchdog(buildClusterModel(watch.views(), now)).length === 0
   }

@@ -68,7 +68,7 @@ describe('a temporary disarm', () => {
     expect(await service.disarm(TWO_HOURS)).toMatchObject({ ok: true, code: 'disarming' })
     expect(service.work({ node: 'pve1' })?.working).toBe(true)
     await pass(clock, 20_000)
-    expect(atAsking).toMatchObject([{ goal: 'disarmed', haAsked: true, rearmAt: { bootId: 'boot' } }])
+    expect(atAsking).toMatchObject([{ goal: 'disarmed', mustRearmHa: true, rearmAt: { bootId: 'boot' } }])
     expect(ha).toMatchObject({ armed: 'disarmed', asked: ['disarm freeze'] })
     expect(service.work({ node: 'pve1' })).toMatchObject({ working: false, row: { settledAt: {} } })
     await pass(clock, 2 * HOUR, 600_000)
@@ -355,7 +355,7 @@ describe('a crash', () => {
         const { clock, ha, store, kept } = each
         await mortal(each, writes).disarm(TWO_HOURS)
         await pass(clock, 20_000)
-        if (ha.armed !== 'armed') expect(store.load()).toMatchObject([{ node: 'pve1', haAsked: true, rearmAt: {} }])
+        if (ha.armed !== 'armed') expect(store.load()).toMatchObject([{ node: 'pve1', mustRearmHa: true, rearmAt: {} }])
         await clock.pass(awayMs)
         each.open()
         await pass(clock, 2 * HOUR + 60_000, 600_000)

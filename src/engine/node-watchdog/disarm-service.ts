@@ -128,7 +128,7 @@ export class DisarmService implements NodeWatchdogs {
     const key = disarmKeyOf({ cluster: watch.cluster, node: request.node })
     await watch.refresh(['version', 'status', 'votes', 'qdevice', 'ha'])
     const wanted = this.#rowFor(request, watch.cluster, this.#runs.get(key)?.row)
-    const inside = wanted.forGood ? await this.#inspectNode(watch.cluster, request.node) : undefined
+    const inside = wanted.permanent ? await this.#inspectNode(watch.cluster, request.node) : undefined
     if (inside?.ok === false) return failure('no-inside', inside.sentence)
     const refused = this.#refusalReason(wanted, watch, inside)
     if (refused !== undefined) return { ok: refused.code === 'nothing-to-disarm', ...refused }
@@ -147,12 +147,12 @@ export class DisarmService implements NodeWatchdogs {
     const { settledAt: _, askedAt: __, ...rest } = known
     // An explicit request from an operator also arms HA if it was disarmed outside this program.
     const isDisarmed = buildClusterModel(found.watch.views(), now).ha?.value.armed === 'disarmed'
-    const haAsked = rest.haAsked || isDisarmed
-    const row = { ...rest, haAsked, goal: 'armed' as const, by, since: now, note: 'Arming has started.' }
+    const mustRearmHa = rest.mustRearmHa || isDisarmed
+    const row = { ...rest, mustRearmHa, goal: 'armed' as const, by, since: now, note: 'Arming has started.' }
     // Arming proceeds even if the write fails, because armed is the safe state.
     this.#store.put(row)
     this.#run(row)
-    const next = decideSettingRelease(haAsked ? this.#haDisarmOwners(cluster, name.node) : [])
+    const next = decideSettingRelease(mustRearmHa ? this.#haDisarmOwners(cluster, name.node) : [])
     const sentence =
       next.do === 'undo'
         ? `The watchdog of ${name.node} is being armed again.`
@@ -183,17 +183,18 @@ export class DisarmService implements NodeWatchdogs {
         'not-trusted',
         `Cannot arm: no node with quorum has recently reported the status of cluster ${cluster}. Try again.`,
       )
-    const haAsked = armed === 'disarmed' || armed === 'disarming'
-    const muxTouched = inside?.ok === true && (isWatchdogMuxMasked(inside.facts) || !isWatchdogMuxRunning(inside.facts))
-    if (!haAsked && !muxTouched) {
+    const mustRearmHa = armed === 'disarmed' || armed === 'disarming'
+    const muxModified =
+      inside?.ok === true && (isWatchdogMuxMasked(inside.facts) || !isWatchdogMuxRunning(inside.facts))
+    if (!mustRearmHa && !muxModified) {
       return {
         ok: true,
         code: 'nothing-to-arm',
         sentence: `Nothing to arm on ${node}: HA in cluster ${cluster} is not disarmed.`,
       }
     }
-    const rest = { forGood: muxTouched, mode: 'freeze', acceptsQuorumLoss: false, note: '' } as const
-    return { cluster, node, goal: 'armed', by, madeAt: now, since: now, haAsked, muxTouched, ...rest }
+    const rest = { permanent: muxModified, mode: 'freeze', acceptsQuorumLoss: false, note: '' } as const
+    return { cluster, node, goal: 'armed', by, madeAt: now, since: now, mustRearmHa, muxModified, ...rest }
   }
 
   #rowFor(request: DisarmRequest, cluster: string, known: DisarmRow | undefined): DisarmRow {
@@ -203,14 +204,14 @@ export class DisarmService implements NodeWatchdogs {
       cluster,
       node,
       goal: 'disarmed',
-      forGood: forMs === undefined,
+      permanent: forMs === undefined,
       mode,
       by,
       madeAt: now,
       acceptsQuorumLoss,
       // Remember whether an earlier request asked HA to disarm, because that change must still be undone.
-      haAsked: known?.haAsked ?? false,
-      muxTouched: known?.muxTouched ?? false,
+      mustRearmHa: known?.mustRearmHa ?? false,
+      muxModified: known?.muxModified ?? false,
       since: now,
       note: 'Disarming has started.',
       reason,

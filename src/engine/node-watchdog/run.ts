@@ -159,7 +159,7 @@ export class DisarmRun {
     const asked = {
       ...row,
       mode: joined?.mode ?? row.mode,
-      haAsked: true,
+      mustRearmHa: true,
       askedAt: this.#parts.clock.now(),
       note: 'Asking HA to release the watchdogs.',
     }
@@ -167,23 +167,24 @@ export class DisarmRun {
       return this.#cancelDisarm(row, 'Disarming was cancelled: the state database cannot be written.')
     this.#addProgress(asked.note)
     if (observation.trusted && observation.armed === 'disarmed') return
-    const result = await this.#perform('disarm', row, { do: 'quiet-ha', way: 'disarm', mode: row.mode })
+    const result = await this.#perform('disarm', row, { do: 'quiet-ha', method: 'disarm', mode: row.mode })
     // A new request may have arrived in the meantime.
     if (result.outcome === 'done' || this.#row !== asked) return
     this.#addProgress(result.sentence)
     // A refused request had no effect, but changes from earlier requests must still be undone.
-    if (PERMANENT_FAILURES.has(result.code)) this.#cancelDisarm({ ...asked, haAsked: row.haAsked }, result.sentence)
+    if (PERMANENT_FAILURES.has(result.code))
+      this.#cancelDisarm({ ...asked, mustRearmHa: row.mustRearmHa }, result.sentence)
   }
 
   async #armHa(row: DisarmRow): Promise<void> {
     this.#saveRow({ ...row, askedAt: this.#parts.clock.now(), note: 'Arming HA again.' })
     this.#addProgress('Arming HA again.')
-    const result = await this.#perform('arm-ha', row, { do: 'arm-ha', way: 'disarm' })
+    const result = await this.#perform('arm-ha', row, { do: 'arm-ha', method: 'disarm' })
     if (result.outcome !== 'done') this.#addProgress(result.sentence)
   }
 
   async #runNodeCommand(step: Extract<DisarmStep, { readonly do: 'act' }>, row: DisarmRow): Promise<void> {
-    const kept = this.#saveRow({ ...row, muxTouched: true, note: step.sentence })
+    const kept = this.#saveRow({ ...row, muxModified: true, note: step.sentence })
     if (!kept && row.goal === 'disarmed')
       return this.#cancelDisarm(row, 'Disarming was cancelled: the state database cannot be written.')
     this.#addProgress(step.sentence)

@@ -52,8 +52,8 @@ export class PendingPowerOns {
 
   /** Records that the leader has decided to switch an outlet off. */
   recordPowerOffIssued(operation: string): void {
-    const { intents } = this.#parts.state()
-    for (const id of this.#powerOffSent.keys()) if (intents[id] === undefined) this.#powerOffSent.delete(id)
+    const { operations } = this.#parts.state()
+    for (const id of this.#powerOffSent.keys()) if (operations[id] === undefined) this.#powerOffSent.delete(id)
     if (!this.#powerOffSent.has(operation)) this.#powerOffSent.set(operation, false)
   }
 
@@ -94,7 +94,17 @@ export class PendingPowerOns {
       const { wallMs: offAtWallMs, bootId, monoMs: offAtMonoMs } = leg.offCommittedAt ?? clock.now()
       this.#powerOffSent.set(intent, true)
       const deviceId = state().pins[leg.ref.device]?.deviceId
-      breadcrumbs.put({ ...leg.ref, intent, target, reason, holdMs, deviceId, offAtWallMs, bootId, offAtMonoMs })
+      breadcrumbs.put({
+        ...leg.ref,
+        operation: intent,
+        target,
+        reason,
+        holdMs,
+        deviceId,
+        offAtWallMs,
+        bootId,
+        offAtMonoMs,
+      })
     }
   }
 
@@ -124,7 +134,7 @@ export class PendingPowerOns {
     if (!this.#pending.has(debt)) return 'wait'
     const { state, clock } = this.#parts
     const breadcrumb = this.#isStopping ? { ...debt.breadcrumb, holdMs: 0 } : debt.breadcrumb
-    const known = { isInformed: this.#election.isInformed(), mayBeLate: this.mayBeLate.has(breadcrumb.intent) }
+    const known = { isInformed: this.#election.isInformed(), mayBeLate: this.mayBeLate.has(breadcrumb.operation) }
     return decideOwnBreadcrumb(state(), breadcrumb, known, clock.now())
   }
 
@@ -160,10 +170,10 @@ export class PendingPowerOns {
 
   #complete(debt: PendingPowerOn): void {
     if (!this.#pending.delete(debt)) return
-    const { intent } = debt.breadcrumb
-    if ([...this.#pending].some(({ breadcrumb }) => breadcrumb.intent === intent)) return
-    this.mayBeLate.delete(intent)
-    this.#parts.breadcrumbs.remove(intent)
+    const { operation } = debt.breadcrumb
+    if ([...this.#pending].some(({ breadcrumb }) => breadcrumb.operation === operation)) return
+    this.mayBeLate.delete(operation)
+    this.#parts.breadcrumbs.remove(operation)
   }
 
   #recordFailure(debt: PendingPowerOn, why: string): void {
@@ -176,12 +186,12 @@ export class PendingPowerOns {
   }
 
   #send({ breadcrumb, failures }: PendingPowerOn, op: 'identify' | 'on'): Promise<CommandResult> {
-    const { intent, device, outlet } = breadcrumb
+    const { operation, device, outlet } = breadcrumb
     const sendBefore = this.#parts.clock.now()
     const command = {
-      id: intent,
-      intent,
-      leg: 0,
+      id: operation,
+      operation,
+      outletIndex: 0,
       ref: { device, outlet },
       op,
       attempt: failures + 1,

@@ -1,4 +1,5 @@
 import { expect, onTestFinished, test, vi } from 'vitest'
+import { disarmRowFixture } from '../../core/node-watchdog/testing/observations.ts'
 import { EMPTY_SNAPSHOT, initialState } from '../../core/state/initial.ts'
 import type { Input, State } from '../../core/state/types.ts'
 import { POLICY } from '../testing/fakes.ts'
@@ -9,7 +10,7 @@ import type { PairParts } from './parts.ts'
 
 test('an operation counts as possibly late until etcd confirms the term after the last of its OFFs', async () => {
   const clock = new ManualClock()
-  const off = { op: 'off', intent: 'cycle' }
+  const off = { op: 'off', operation: 'cycle' }
   const withOut = (commands: object) => ({ ...initialState(EMPTY_SNAPSHOT, POLICY, clock.now()), commands }) as State
   let state = withOut({ first: off, second: off })
   const pair = new Pair({
@@ -32,4 +33,29 @@ test('an operation counts as possibly late until etcd confirms the term after th
   }
   expect(await isLateAfter('first', { second: off })).toBe(true)
   expect(await isLateAfter('second', {})).toBe(false)
+})
+
+test('a leader replicates its changes under the stored names', () => {
+  const clock = new ManualClock()
+  const state = initialState(EMPTY_SNAPSHOT, POLICY, clock.now())
+  const pair = new Pair({
+    clock,
+    settings: { name: 'a' },
+    state: () => state,
+    position: { load: () => {} },
+  } as unknown as PairParts)
+  const put = vi.fn()
+  vi.spyOn(pair, 'term', 'get').mockReturnValue({ put } as unknown as Pair['term'])
+  const changes = [{ collection: 'disarms', key: 'home/pve1', value: disarmRowFixture() }] as const
+  const policy = { witnesses: 0, aloneForMs: 0, whenAlone: 'act' } as const
+  const leading = pair.decide(
+    state,
+    { kind: 'pair', pair: { role: 'leader', policy, vantages: {} } },
+    clock.now(),
+  ).state
+  pair.decide(leading, { kind: 'service-changes', changes }, clock.now())
+  expect(put).toHaveBeenCalledWith(
+    'rows/node-watchdog/home/pve1',
+    expect.objectContaining({ forGood: false, haAsked: false, muxTouched: false }),
+  )
 })

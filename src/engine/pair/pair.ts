@@ -2,7 +2,7 @@ import type { ObservedAlertName } from '../../core/alert-catalog/table.ts'
 import type { DecisionStep } from '../../core/decide.ts'
 import { decideWithMultipleInstances } from '../../core/pair/decide.ts'
 import { localInstant } from '../../core/pair/pair-time.ts'
-import { isReplicatedChange, rowKey } from '../../core/pair/rows.ts'
+import { isReplicatedChange, toEtcdEntry } from '../../core/pair/rows.ts'
 import { FLAPPING_TAKEOVERS, FLAPPING_WINDOW_MS, isFlapping } from '../../core/pair/takeover.ts'
 import { durationText } from '../../core/phrase.ts'
 import { failure } from '../../core/result.ts'
@@ -66,11 +66,11 @@ export class Pair implements Leadership, PairControl {
       input.kind === 'pair' ? new Set<unknown>(input.rows?.flatMap<unknown>(({ value }) => value ?? [])) : undefined
     for (const change of decision.changes) {
       if (isReplicatedChange(change) && adopted?.has(change.value) !== true)
-        term.put(rowKey(change.collection, change.key), change.value)
+        term.put(...toEtcdEntry(change.collection, change.key, change.value))
     }
     for (const effect of decision.effects) {
       if (effect.kind === 'command' && effect.command.op === 'off')
-        this.#election.pendingPowerOns.recordPowerOffIssued(effect.command.intent)
+        this.#election.pendingPowerOns.recordPowerOffIssued(effect.command.operation)
     }
     const ended = input.kind === 'command-result' ? state.commands[input.command] : undefined
     if (ended?.op === 'off') void this.#confirmPowerOff(term, ended)
@@ -85,11 +85,11 @@ export class Pair implements Leadership, PairControl {
     return this.term?.permit() ?? failure('not-leader', this.#election.refusal() ?? '')
   }
 
-  async permitCommand({ op, intent }: Command): Promise<LeaderPermit> {
+  async permitCommand({ op, operation }: Command): Promise<LeaderPermit> {
     if (op === 'identify' || op === 'read') return { ok: true }
     if (op === 'on' || op === 'disarm') return this.#permitPowerOn()
     const permit = await this.permit()
-    if (op === 'off' && permit.ok) this.#election.pendingPowerOns.recordPowerOffPermitted(intent)
+    if (op === 'off' && permit.ok) this.#election.pendingPowerOns.recordPowerOffPermitted(operation)
     return permit
   }
 
@@ -127,12 +127,12 @@ export class Pair implements Leadership, PairControl {
     return term !== undefined && term === this.term ? { ok: true } : NO_LONGER_LEADER
   }
 
-  async #confirmPowerOff(term: LeadershipTerm, { intent }: Command): Promise<void> {
+  async #confirmPowerOff(term: LeadershipTerm, { operation }: Command): Promise<void> {
     const permit = await term.permit()
     const isCutting = Object.values(this.#parts.state().commands).some(
-      (each) => each.intent === intent && each.op === 'off',
+      (each) => each.operation === operation && each.op === 'off',
     )
-    if (permit.ok && !isCutting) this.#election.pendingPowerOns.mayBeLate.delete(intent)
+    if (permit.ok && !isCutting) this.#election.pendingPowerOns.mayBeLate.delete(operation)
   }
 
   async #runEveryTick(work: () => void | Promise<void>): Promise<void> {

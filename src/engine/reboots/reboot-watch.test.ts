@@ -144,7 +144,7 @@ describe('a reboot', () => {
     bench.pve1.cutPower(0)
     bench.cluster.unreachableNodes.add('pve1')
     await bench.pass(4 * MINUTE)
-    bench.report('cycle-begun', { host: 'pve1', intent: 'plan-7' })
+    bench.report('cycle-begun', { host: 'pve1', operation: 'plan-7' })
     await bench.pass(MINUTE)
     bench.pve1.boot()
     await bench.pass(20_000)

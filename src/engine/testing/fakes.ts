@@ -37,7 +37,7 @@ export class FakeJournal implements Journal {
       this.#callLog.push('commit failed')
       return DISK_FULL
     }
-    this.commits.push({ changes, events: events })
+    this.commits.push({ changes, events })
     this.inbox.push(...incoming)
     this.announced.push(incoming)
     for (const { collection, value } of changes) {
@@ -62,7 +62,7 @@ export class FakeBreadcrumbs implements Breadcrumbs {
   put(breadcrumb: Breadcrumb): CommitOutcome {
     const outcome = this.putResult()
     this.#diary.push(outcome.ok ? 'breadcrumb put' : 'breadcrumb failed')
-    if (outcome.ok) this.files.set(breadcrumb.intent, breadcrumb)
+    if (outcome.ok) this.files.set(breadcrumb.operation, breadcrumb)
     return outcome
   }
 

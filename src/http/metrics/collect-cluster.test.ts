@@ -86,10 +86,10 @@ describe('metrics of a healthy cluster', () => {
     } as const
     const until = { at: served.daemon.clock }
     const requests = {
-      ...before.claims,
+      ...before.requests,
       c: { ...request, revision: 1, blocks: [], until, madeAt: served.daemon.clock },
     }
-    served.daemon.current = { ...before, claims: requests }
+    served.daemon.current = { ...before, requests }
     expect(of(await scrape(viewsWith([])), 'replication_on_hold')).toEqual({ 'job="100-0"': 1, 'job="101-0"': 0 })
     served.daemon.current = before
   })

@@ -88,7 +88,7 @@ const OUTLET_STEPS: readonly OutletStep[] = ['planned', 'arming', 'turning-off',
 export function collectPower(state: State, now: At, put: SampleRecorder): void {
   for (const outlet of outletsOf(state, now)) collectOutlet(outlet, put)
   for (const device of devicesOf(state, now)) collectDevice(device, put)
-  collectOperations(Object.values(state.intents), now, put)
+  collectOperations(Object.values(state.operations), now, put)
 }
 
 function collectOutlet(outlet: Outlet, put: SampleRecorder): void {
@@ -120,11 +120,11 @@ function collectDevice(device: Device, put: SampleRecorder): void {
 function collectOperations(operations: readonly PowerOperation[], now: At, put: SampleRecorder): void {
   for (const kind of OPERATION_KINDS) {
     for (const barrier of OPERATION_PHASES) {
-      const count = operations.filter((operation) => operation.kind === kind && operation.barrier === barrier).length
+      const count = operations.filter((operation) => operation.kind === kind && operation.phase === barrier).length
       put('proxmox_watchdog_power_operations', { kind, barrier }, count)
     }
   }
-  const legs = operations.flatMap((operation) => operation.legs)
+  const legs = operations.flatMap((operation) => operation.outlets)
   for (const step of OUTLET_STEPS) {
     put('proxmox_watchdog_power_operation_outlets', { step }, legs.filter((leg) => leg.step === step).length)
   }

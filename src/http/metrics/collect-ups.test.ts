@@ -58,7 +58,7 @@ describe('metrics of UPSes', () => {
       'power_failure_host_step{host="pve1",cluster="home",step="running"}': 1,
       'power_failure_host_not_back{host="pve2",cluster="home"}': 0,
     })
-    const late = outageOf({ step: 'starting', toldLate: true })
+    const late = outageOf({ step: 'starting', lateReported: true })
     const state = { ...onBattery(healthySiteState()), powerOutages: { late: { ...late, id: 'late' } } }
     expect(samples(state)).toMatchObject({ 'power_failure_host_not_back{host="pve2",cluster="home"}': 1 })
   })

@@ -36,7 +36,7 @@ export function collectUps(state: State, now: At, put: SampleRecorder): void {
   for (const phase of OUTAGE_STAGES) put('proxmox_watchdog_power_failure', { phase }, asNumber(live?.phase === phase))
   const lastedMs = live === undefined ? 0 : elapsedMs(live.startedAt, now)
   put('proxmox_watchdog_power_failure_seconds', {}, lastedMs / 1_000)
-  const isStuck = live?.phase === 'returning' && live.toldNotBack === true
+  const isStuck = live?.phase === 'returning' && live.notBackReported === true
   put('proxmox_watchdog_power_failure_return_stuck', {}, asNumber(isStuck))
   for (const { name } of ups.stages) {
     const begunAt = live?.stages.find((stage) => stage.name === name)?.begunAt
@@ -83,7 +83,7 @@ function collectHost(state: State, live: PowerOutage | undefined, host: string, 
   for (const each of OUTAGE_HOST_STEPS) {
     put('proxmox_watchdog_power_failure_host_step', { host, cluster, step: each }, asNumber(each === step))
   }
-  const isMissing = part?.toldLate === true && step === 'starting'
+  const isMissing = part?.lateReported === true && step === 'starting'
   put('proxmox_watchdog_power_failure_host_not_back', { host, cluster }, asNumber(isMissing))
 }
 

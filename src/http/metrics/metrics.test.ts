@@ -181,17 +181,17 @@ describe('metrics', () => {
   it('a host that was turned off on purpose is marked as hands-off', async () => {
     const requests = {
       c: {
-        ...(powerCyclingState().claims['claim-3'] as NonNullable<
-          ReturnType<typeof powerCyclingState>['claims'][string]
+        ...(powerCyclingState().requests['claim-3'] as NonNullable<
+          ReturnType<typeof powerCyclingState>['requests'][string]
         >),
         id: 'c',
       },
     }
     served.daemon.current = healthySiteState({
-      claims: { c: { ...requests.c, purpose: 'maintenance', goal: 'hands-off' } },
+      requests: { c: { ...requests.c, purpose: 'maintenance', goal: 'hands-off' } },
     })
     expect(lines(await scrape(), 'host_hands_off')[1]).toBe('host_hands_off{host="pve2",cluster="home"} 1')
-    served.daemon.current = healthySiteState({ claims: requests })
+    served.daemon.current = healthySiteState({ requests })
     expect(lines(await scrape(), 'host_hands_off')[1]).toBe('host_hands_off{host="pve2",cluster="home"} 0')
   })
 

@@ -22,7 +22,7 @@ class Site {
   readonly store = new SqliteHostDays(new Writer(this.database, ':memory:'))
   archive = new HostArchive(this.store)
   now = NOON
-  claims: State['claims'] = {}
+  requests: State['requests'] = {}
   readonly #base = healthySiteState()
 
   constructor() {
@@ -36,7 +36,7 @@ class Site {
       this.now = later(this.now, INTERVAL)
       const state = {
         ...this.#base,
-        claims: this.claims,
+        requests: this.requests,
         policy: { ...policy, hosts, intervalMs: INTERVAL },
         roundNow: { now: { ...roundNow.now!, at: this.now } },
         hostsNow: { pve2: hostNow('pve2', verdict, 0) },
@@ -48,7 +48,7 @@ class Site {
   }
 
   order(order: OperatorRequest): this {
-    this.claims = decide(this.#base, { kind: 'operator', order }, NOON).state.claims
+    this.requests = decide(this.#base, { kind: 'operator', order }, NOON).state.requests
     return this
   }
 

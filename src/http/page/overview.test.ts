@@ -25,8 +25,8 @@ const pve2 = (now: LiveHostState) => ({
 
 function inMaintenance() {
   const order = { order: 'maintenance', host: 'pve2', forMs: HOUR, by: 'web:admin', reason: 'fan' } as const
-  const { claims } = decide(healthySiteState(), { kind: 'operator', order }, NOON).state
-  return { ...pve2(hostNow('pve2', 'down', 5)).current, claims }
+  const { requests } = decide(healthySiteState(), { kind: 'operator', order }, NOON).state
+  return { ...pve2(hostNow('pve2', 'down', 5)).current, requests }
 }
 
 test.each<[string, Partial<FakeDaemon>, string, string]>([

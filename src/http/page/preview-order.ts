@@ -49,7 +49,7 @@ export function previewOrder(daemon: Daemon, order: OperatorRequest): PreviewDet
   if (refused !== undefined) return { will: [], refused }
   if (draft.changes.length === 0) return { will: [answer.sentence], facts: 'nothing' }
   const freed = hostsLosingLastGuard(look.state, draft.state, look.now)
-  const ended = Object.values(look.state.claims).filter(({ id }) => draft.state.claims[id] === undefined)
+  const ended = Object.values(look.state.requests).filter(({ id }) => draft.state.requests[id] === undefined)
   return {
     will: [
       describeEffect(order) ?? answer.sentence,
@@ -146,7 +146,7 @@ function previewSwitch(order: SwitchOrderRequest, look: ViewContext, refusal: st
   const subject = [keys, holdMs, fed.map(({ name, mappingHash }) => [name, mappingHash])]
   if (order.goal === 'on') {
     const targets = [...fed.map(({ name }) => name), ...keys.map((key) => `outlet:${key}`)]
-    const offs = Object.values(state.claims).filter(({ goal, target }) => goal === 'off' && targets.includes(target))
+    const offs = Object.values(state.requests).filter(({ goal, target }) => goal === 'off' && targets.includes(target))
     return {
       will,
       against: requestLines(offs.map((each) => requestOf(each, now))),

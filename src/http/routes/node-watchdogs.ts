@@ -87,7 +87,7 @@ function nodeWatchdogProgressOf({ row, working, steps }: NodeWatchdogProgress, n
     steps: steps.map(({ id, at, sentence }) => ({ id, at: toPastTime(at, now), sentence })),
     request: row && {
       goal: row.goal,
-      forGood: row.forGood,
+      forGood: row.permanent,
       by: row.by,
       reason: row.reason,
       since: toPastTime(row.since, now),

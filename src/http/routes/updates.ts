@@ -12,7 +12,7 @@ import { NOT_CONFIGURED } from '../../api/words/updates.ts'
 import { failure } from '../../core/result.ts'
 import type { Daemon } from '../../ports/daemon.ts'
 import { bodyOf, errorResponse } from '../answers.ts'
-import { newestRuns, updateRunOf, updatesOf } from '../views/updates.ts'
+import { newestRuns, toPlacementResponse, updateRunOf, updatesOf } from '../views/updates.ts'
 
 const UPDATES_NOT_CONFIGURED = failure('not-configured', NOT_CONFIGURED)
 const PROOFS_NOT_CONFIGURED = failure(
@@ -33,16 +33,17 @@ export function addUpdateControlRoutes(app: Hono, daemon: Daemon): void {
     const body = await bodyOf(context, updateOptions)
     if (!body.ok) return errorResponse(context, 'bad-request', body.sentence)
     const answer = (await daemon.updates?.()?.plan(body.value)) ?? UPDATES_NOT_CONFIGURED
-    return answer.ok
-      ? context.json(answer.forecast satisfies UpdatePlan)
-      : errorResponse(context, 'refused', answer.sentence)
+    if (!answer.ok) return errorResponse(context, 'refused', answer.sentence)
+    const hosts = answer.forecast.hosts.map((host) => ({ ...host, guests: host.guests.map(toPlacementResponse) }))
+    return context.json({ ...answer.forecast, hosts } satisfies UpdatePlan)
   })
   app.post(ROUTES.planProof.path, async (context) => {
     const body = await bodyOf(context, proofOptions)
     if (!body.ok) return errorResponse(context, 'bad-request', body.sentence)
     const answer = (await daemon.updates?.()?.planProof(body.value)) ?? PROOFS_NOT_CONFIGURED
     if (!answer.ok) return errorResponse(context, 'refused', answer.sentence)
-    return context.json(answer.plan satisfies ProofPlanResponse)
+    const guests = answer.plan.guests.map(toPlacementResponse)
+    return context.json({ ...answer.plan, guests } satisfies ProofPlanResponse)
   })
   app.post(ROUTES.runProof.path, async (context) => {
     const body = await bodyOf(context, proofRequest)

@@ -5,7 +5,7 @@ import type { EventQuery, StoredEvent } from '../../ports/daemon.ts'
 import { toIsoTimestamp } from './moments.ts'
 
 export function eventOf(event: Event & { readonly id?: number }): EventView {
-  const { id, at, code, severity, sentence, host, device, outlet, intent: operation, guards } = event
+  const { id, at, code, severity, sentence, host, device, outlet, operation, guards } = event
   return {
     id,
     at: toIsoTimestamp(at.wallMs),
@@ -28,7 +28,7 @@ export function queryOf(query: z.output<typeof eventsQuery>): EventQuery {
   const { since, after, operation = query.intent, ...rest } = query
   return {
     ...rest,
-    intent: operation,
+    operation,
     sinceWallMs: since === undefined ? undefined : Date.parse(since),
     afterId: after,
   }

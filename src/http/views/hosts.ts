@@ -94,7 +94,7 @@ function outletMappingConflicts(state: State, host: HostPolicy) {
 }
 
 const operationTargets = cachedPerCollection(
-  (operations: State['intents']) => new Set(Object.values(operations).map(({ target }) => target)),
+  (operations: State['operations']) => new Set(Object.values(operations).map(({ target }) => target)),
 )
 
 /**
@@ -107,7 +107,7 @@ export function isHealthy(host: string, { state }: ViewContext): boolean {
     known?.verdict === 'up' &&
     known.failures === 0 &&
     state.hosts[host]?.outage === undefined &&
-    !operationTargets(state.intents).has(host)
+    !operationTargets(state.operations).has(host)
   )
 }
 
@@ -140,7 +140,7 @@ export function hostReportOf(daemon: Daemon, name: string): HostReport | undefin
     sentence: explanation?.sentence,
     guards: (explanation?.guards ?? []).map(({ code, holds, sentence }) => ({ code, holds, sentence })),
     operations: operationsOf(look.state, look.now).filter((operation) => targets.has(operation.target)),
-    requests: Object.values(look.state.claims)
+    requests: Object.values(look.state.requests)
       .filter((request) => request.target === '*' || targets.has(request.target))
       .map((request) => requestOf(request, look.now)),
   }

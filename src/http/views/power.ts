@@ -41,9 +41,9 @@ function hostsByOutlet(state: State): Map<string, PoweredHost> {
 }
 
 /** Indexes the per-outlet steps of the running power operations by `DEVICE/OUTLET`. */
-const legsByOutlet = cachedPerCollection((operations: State['intents']) => {
+const legsByOutlet = cachedPerCollection((operations: State['operations']) => {
   const legs = Object.values(operations).flatMap((operation: PowerOperation) =>
-    operation.legs.map((leg: OutletProgress) => ({ leg, owed: mustTurnBackOn(operation, leg) })),
+    operation.outlets.map((leg: OutletProgress) => ({ leg, owed: mustTurnBackOn(operation, leg) })),
   )
   return Map.groupBy(legs, ({ leg }) => outletKey(leg.ref))
 })
@@ -63,7 +63,7 @@ function outletOf(device: DevicePolicy, name: string, feeds: PoweredHost | undef
   const policy = policyIndex(state.policy).outlet(ref)
   const reading = state.devicesNow[device.name]?.readings[name]
   const record = state.outlets[key]
-  const legs = legsByOutlet(state.intents).get(key) ?? []
+  const legs = legsByOutlet(state.operations).get(key) ?? []
   // An invalid meter reading is treated as missing.
   const watts = Number.isFinite(reading?.watts) ? reading?.watts : undefined
   const maxWatts = policy?.maxWatts
@@ -86,8 +86,8 @@ function outletOf(device: DevicePolicy, name: string, feeds: PoweredHost | undef
       legs.map(({ leg }) => armedTimerDeadline(leg)).find((at) => at !== undefined),
       (at) => toFutureTime(at, now),
     ),
-    offByPersonSince: mapDefined(record?.personOffSince, (at) => toPastTime(at, now)),
-    tripped: mapDefined(record?.personOffSince, () => record?.tripped),
+    offByPersonSince: mapDefined(record?.manuallyOffSince, (at) => toPastTime(at, now)),
+    tripped: mapDefined(record?.manuallyOffSince, () => record?.tripped),
     offOnPurpose: mapDefined(record?.offOnPurpose, ({ by, at }) => ({ by, since: toPastTime(at, now) })),
   }
 }
@@ -120,7 +120,7 @@ function mustTurnBackOn(operation: PowerOperation, leg: OutletProgress): boolean
 }
 
 export function operationsOf(state: State, now: At): Operation[] {
-  return Object.values(state.intents).map((operation) => operationOf(operation, now))
+  return Object.values(state.operations).map((operation) => operationOf(operation, now))
 }
 
 export function operationOf(operation: PowerOperation, now: At): Operation {
@@ -130,16 +130,16 @@ export function operationOf(operation: PowerOperation, now: At): Operation {
     kind: operation.kind,
     purpose: operation.purpose,
     reason: operation.reason,
-    barrier: operation.barrier,
+    barrier: operation.phase,
     level: operation.level,
-    basis: [...operation.basis],
+    basis: [...operation.evidence],
     created: toPastTime(operation.createdAt, now),
     holdMs: operation.holdMs,
     holdEnds: mapDefined(offPeriodEnd(operation, now), (at) => toFutureTime(at, now)),
     mustBeOnBy: mapDefined(operation.mustBeOnBy, (at) => toFutureTime(at, now)),
     aborted: operation.aborted,
     verifiesMapping: operation.verifiesMapping === true,
-    legs: operation.legs.map((leg) => ({
+    legs: operation.outlets.map((leg) => ({
       device: leg.ref.device,
       outlet: leg.ref.outlet,
       step: leg.step,

@@ -48,7 +48,7 @@ export function statusOf(daemon: Daemon, recent: readonly StoredEvent[]): Status
     devices: devicesOf(state, now),
     otherOutlets: look.outlets.filter((outlet) => outlet.host === undefined),
     operations: operationsOf(state, now),
-    requests: Object.values(state.claims).map((request) => requestOf(request, now)),
+    requests: Object.values(state.requests).map((request) => requestOf(request, now)),
     events: eventsOf(recent).events,
   }
 }

@@ -8,7 +8,7 @@ import {
   hostUpdateDurationMs,
 } from '../../core/queries/live-update.ts'
 import { describeProofStage, runKindOf } from '../../core/queries/proofs.ts'
-import type { HostUpdate, UpdateRun } from '../../core/state/features/updates.ts'
+import type { HostUpdate, Placement, UpdateRun } from '../../core/state/features/updates.ts'
 import type { State } from '../../core/state/types.ts'
 import { type At, later } from '../../core/time.ts'
 import type { Daemon } from '../../ports/daemon.ts'
@@ -82,14 +82,7 @@ function hostUpdateOf(update: HostUpdate, now: At): HostUpdateResponse {
     result,
     packages: work?.packages,
     rebootReasons: work?.rebootReasons ?? [],
-    guests: guests.map(({ guest, name, way, target, sentence, step }) => ({
-      guest,
-      name,
-      way,
-      target,
-      sentence,
-      step,
-    })),
+    guests: guests.map((move) => ({ ...toPlacementResponse(move), step: move.step })),
     test: mapDefined(update.proof, ({ outcome }) => ({
       stage: describeProofStage(update),
       passed: outcome?.ok,
@@ -97,4 +90,8 @@ function hostUpdateOf(update: HostUpdate, now: At): HostUpdateResponse {
     })),
     notes,
   }
+}
+
+export function toPlacementResponse({ guest, name, handling, target, sentence }: Placement) {
+  return { guest, name, way: handling, target, sentence }
 }

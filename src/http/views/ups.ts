@@ -65,12 +65,12 @@ function outageOf(outage: PowerOutage, now: At, ahead: readonly UpcomingStage[] 
       finished: mapDefined(finishedAt, (at) => toPastTime(at, now)),
       waits: deferred,
     })),
-    hosts: Object.values(outage.hosts).map(({ host, step, since, ask }) => {
-      return { host, step, since: toPastTime(since, now), error: ask.lastError }
+    hosts: Object.values(outage.hosts).map(({ host, step, since, attempt }) => {
+      return { host, step, since: toPastTime(since, now), error: attempt.lastError }
     }),
     guests: Object.values(outage.guests).map(({ guest, name, node, step }) => ({ guest, name, node, step })),
     clusters: Object.values(outage.clusters).map(({ cluster, ha, ceph }) => ({ cluster, ha, ceph })),
     report: outage.phase === 'over' ? summarizeOutage(outage) : undefined,
-    story: outage.story.map(({ at, sentence }) => ({ at: toIsoTimestamp(at.wallMs), sentence })),
+    story: outage.timeline.map(({ at, sentence }) => ({ at: toIsoTimestamp(at.wallMs), sentence })),
   }
 }

@@ -48,7 +48,7 @@ export class InProcess {
 
   async seesAllUp(): Promise<void> {
     const isSo = () => {
-      const { policy, hostsNow, devicesNow, intents: operations } = this.daemon.state()
+      const { policy, hostsNow, devicesNow, operations } = this.daemon.state()
       return (
         Object.keys(operations).length === 0 &&
         policy.hosts.every(({ name }) => hostsNow[name]?.verdict === 'up') &&

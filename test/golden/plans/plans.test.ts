@@ -5,8 +5,9 @@ import { parseSituation } from '../../../src/api/situation.ts'
 import { renderPlan } from '../../../src/cli/render/plan.ts'
 import { painter } from '../../../src/cli/text/paint.ts'
 import { previewNextDecision } from '../../../src/core/plan/plan.ts'
-import { situationOf } from '../../../src/core/plan/situation.ts'
+import { situationOf, toExportedSituation } from '../../../src/core/plan/situation.ts'
 import { EMPTY_SNAPSHOT } from '../../../src/core/state/initial.ts'
+import { toStoredState } from '../../../src/core/state/stored-names.ts'
 import { NOON, SITUATIONS } from './situations.ts'
 
 const here = (name: string) => fileURLToPath(new URL(name, import.meta.url))
@@ -21,14 +22,14 @@ describe('plans', () => {
     const expected = here(`./${name}.txt`)
 
     it(`${name}: the stored situation is current, and its plan matches the golden file`, () => {
-      const json = `${JSON.stringify(situationOf(state, NOON), null, 1)}\n`
+      const json = `${JSON.stringify(toExportedSituation(state, NOON), null, 1)}\n`
       if (update) writeFileSync(file, json)
       expect(existsSync(file), `${file} is missing: UPDATE_GOLDEN=1`).toBe(true)
       const [stored, built] = [JSON.parse(readFileSync(file, 'utf8')), JSON.parse(json)]
       // The policy may have gained keys since the file was written, as can happen with users' exported files.
       expect(built.state.policy).toMatchObject(stored.state.policy)
       // The state may have gained collections too. Those that the file lacks are empty.
-      const filled = { ...stored, state: { ...EMPTY_SNAPSHOT, ...stored.state } }
+      const filled = { ...stored, state: { ...toStoredState(EMPTY_SNAPSHOT), ...stored.state } }
       expect({ ...built, state: { ...built.state, policy: stored.state.policy } }).toEqual(filled)
       const parsed = parseSituation(JSON.parse(readFileSync(file, 'utf8')))
       if (!parsed.ok) throw new TypeError(parsed.sentences.join('; '))

@@ -23,7 +23,7 @@ function unresponsive(names: readonly string[]): State {
   return { ...state, hostsNow }
 }
 
-function request(part: Partial<State['claims'][string]>): State['claims'] {
+function request(part: Partial<State['requests'][string]>): State['requests'] {
   const id = 'claim-1'
   return {
     [id]: {
@@ -89,10 +89,10 @@ export const SITUATIONS: Record<string, State> = {
   'probe-broken': fpingMissing(),
   'cycle-limit': dead({ hosts: { pve2: { host: 'pve2', cycleTimes: [], outage } } }),
   'person-switched-off': dead({
-    outlets: { 'strip/1': { key: 'strip/1', personOffSince: ago(HOUR), lastState: 'off' } },
+    outlets: { 'strip/1': { key: 'strip/1', manuallyOffSince: ago(HOUR), lastState: 'off' } },
   }),
-  paused: dead({ claims: request({}) }),
-  maintenance: dead({ claims: request({ target: 'pve2', purpose: 'maintenance', reason: 'new memory' }) }),
+  paused: dead({ requests: request({}) }),
+  maintenance: dead({ requests: request({ target: 'pve2', purpose: 'maintenance', reason: 'new memory' }) }),
   'strip-unreachable': dead({
     devicesNow: {
       strip: stripNow({

@@ -74,7 +74,11 @@ const MUTANTS: readonly Mutant[] = [
   },
   {
     name: 'a former leader sends its pending ON again after a restart',
-    edits: engine('pair/debts.ts', 'this.#parts.breadcrumbs.remove(intent)', ''),
+    edits: engine(
+      'pair/debts.ts',
+      'this.mayBeLate.delete(operation)\n    this.#parts.breadcrumbs.remove(operation)',
+      'this.mayBeLate.delete(operation)',
+    ),
     first: 'an isolated leader sends its pending ON',
   },
   {

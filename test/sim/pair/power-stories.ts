@@ -104,7 +104,7 @@ export const POWER_STORIES = {
     await site.until(
       'the leader to blame a person',
       20_000,
-      () => site.leader?.state.outlets['strip/0']?.personOffSince !== undefined,
+      () => site.leader?.state.outlets['strip/0']?.manuallyOffSince !== undefined,
     )
     site.heal()
     await site.until('the ON', 10_000, () => site.outlet().on)

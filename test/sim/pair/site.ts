@@ -166,7 +166,7 @@ export class Site {
     this.heal()
     const isIdle = (each: Instance) =>
       (each.role === 'follower' || each === this.leader) &&
-      each.breadcrumbs.files.size + Object.keys(each.state.intents).length === 0
+      each.breadcrumbs.files.size + Object.keys(each.state.operations).length === 0
     const isOver = () =>
       this.world.hosts.every(({ state }) => state === 'up') && this.leader !== undefined && this.all.every(isIdle)
     await this.until('every host up and nothing owed', 600_000, isOver)

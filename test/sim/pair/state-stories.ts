@@ -8,7 +8,7 @@ const PAUSE = { order: 'pause', by: 'anna', target: '*', reason: 'test' } as con
 const RESUME = { order: 'resume', by: 'anna', target: '*' } as const
 const MAINTENANCE = { order: 'maintenance', by: 'anna', host: 'pve1', forMs: 80_000, reason: 'test' } as const
 
-const requests = ({ state }: Instance) => Object.keys(state.claims).length
+const requests = ({ state }: Instance) => Object.keys(state.requests).length
 const doubt = (instance?: Instance) => instance?.state.meta.meta?.forcedDryRun ?? ''
 const MANY = Object.fromEntries(Array.from({ length: 350 }, (_, at) => [`h${at}`, { host: `h${at}`, cycleTimes: [] }]))
 
@@ -20,7 +20,7 @@ export const STATE_STORIES = {
       ok: false,
       code: 'not-leader',
       sentence: 'b is not the leader. Send the request to a.',
-      intent: undefined,
+      operation: undefined,
     })
     assert((await site.a.order(MAINTENANCE)).ok)
     const endMs = site.time.nowMs + MAINTENANCE.forMs

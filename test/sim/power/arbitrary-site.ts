@@ -50,7 +50,7 @@ export const arbitrarySite = fc.record({
   guests: fc.array(guest, { maxLength: 5 }),
   qdevice: fc.boolean(),
   ceph: fc.boolean(),
-  haWay: fc.constantFrom('disarm' as const, 'ignore' as const),
+  haMethod: fc.constantFrom('disarm' as const, 'ignore' as const),
   mishaps: fc.array(mishap, { minLength: 1, maxLength: 8 }),
   faults: fc.array(
     fc.constantFrom(

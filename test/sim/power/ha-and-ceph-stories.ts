@@ -24,7 +24,7 @@ about('HA', () => {
   story(
     'that cannot release its watchdogs makes the secondary node wait, and both shut down together without a fence',
     () => {
-      const site = night({ world: { ...haTwo, haWay: 'none' } })
+      const site = night({ world: { ...haTwo, haMethod: 'none' } })
       site.world.mains(false)
       site.run(12 * MINUTE)
       expect(site.has('power-ha-refused') && site.has('power-stage-deferred')).toBe(true)
@@ -68,7 +68,7 @@ about('HA', () => {
       { name: 'secondaries', afterMs: 5 * 60_000, shedTags: [], hosts: ['pve2'] },
       { name: 'last', afterMs: 40 * 60_000, shedTags: [], hosts: ['pve1'] },
     ]
-    const site = night({ world: { ...haTwo, haWay: 'ignore', batteryS: 7_200 }, ups: { stages } })
+    const site = night({ world: { ...haTwo, haMethod: 'ignore', batteryS: 7_200 }, ups: { stages } })
     site.world.mains(false)
     site.run(30 * MINUTE)
     expect(site.when('power-ha-letting-go')).toBeLessThan(12 * MINUTE)
@@ -83,7 +83,7 @@ about('HA', () => {
   story(
     'that holds its watchdogs longer than the battery lasts makes all nodes shut down together, without a fence',
     () => {
-      const site = night({ world: { ...haTwo, haWay: 'ignore', batteryS: 900 } })
+      const site = night({ world: { ...haTwo, haMethod: 'ignore', batteryS: 900 } })
       site.world.mains(false)
       site.run(20 * MINUTE)
       expect(site.has('power-ha-quiet')).toBe(false)
@@ -93,7 +93,7 @@ about('HA', () => {
   )
 
   story('that ignores its services manages them again if mains returns before its watchdogs are released', () => {
-    const site = night({ world: { ...haTwo, haWay: 'ignore' } })
+    const site = night({ world: { ...haTwo, haMethod: 'ignore' } })
     site.world.mains(false)
     expect(site.until(() => site.has('power-ha-letting-go'), 12 * MINUTE)).toBe(true)
     comesBack(site)
@@ -109,7 +109,7 @@ about('HA', () => {
     ]
     const guests = [{ id: 'qemu/100', host: 'pve1', ha: true }]
     const stages = [{ name: 'all', afterMs: 5 * 60_000, shedTags: [], hosts: ['pve2', 'pve3'] }]
-    const site = night({ world: { hosts, guests, haWay: 'ignore', batteryS: 7_200 }, ups: { stages } })
+    const site = night({ world: { hosts, guests, haMethod: 'ignore', batteryS: 7_200 }, ups: { stages } })
     site.world.mains(false, 'b')
     site.run(40 * MINUTE)
     expect(site.has('power-node-off', 'pve2') && site.has('power-node-off', 'pve3')).toBe(true)
@@ -118,7 +118,7 @@ about('HA', () => {
   })
 
   story('that an earlier version wrongly considered idle is checked again after the upgrade', () => {
-    const site = night({ world: { ...haTwo, haWay: 'ignore', batteryS: 7_200 } })
+    const site = night({ world: { ...haTwo, haMethod: 'ignore', batteryS: 7_200 } })
     site.world.mains(false)
     expect(site.until(() => site.has('power-ha-letting-go'), 12 * MINUTE)).toBe(true)
     site.upgrade((outage) => {

@@ -12,7 +12,7 @@ export function judgeAction(
 ): string | undefined {
   const outage = Object.values(durable.powerOutages).find(({ phase }) => phase !== 'over')
   if (outage === undefined) return `${action.do} left without a power failure on disk`
-  if (!asksOf(outage).some((ask) => ask.errand === action.id)) return `${action.do} left before it was on disk`
+  if (!asksOf(outage).some((ask) => ask.actionId === action.id)) return `${action.do} left before it was on disk`
   const isReturning = outage.phase === 'returning'
   switch (action.do) {
     case 'shutdown-node':
@@ -56,8 +56,12 @@ function judgeShutdown(
 
 function asksOf({ hosts, guests, clusters }: PowerOutage): readonly Attempt[] {
   return [
-    ...Object.values(hosts).map(({ ask }) => ask),
-    ...Object.values(guests).map(({ ask }) => ask),
-    ...Object.values(clusters).flatMap(({ haAsk, cephAsk, replicateAsk }) => [haAsk, cephAsk, replicateAsk]),
+    ...Object.values(hosts).map(({ attempt }) => attempt),
+    ...Object.values(guests).map(({ attempt }) => attempt),
+    ...Object.values(clusters).flatMap(({ haAttempt, cephAttempt, replicationAttempt }) => [
+      haAttempt,
+      cephAttempt,
+      replicationAttempt,
+    ]),
   ]
 }

@@ -19,7 +19,7 @@ export function trouble(night: PowerNight): readonly string[] {
     ...(world.haArmed ? [] : ['HA is not armed']),
     ...[...world.cephFlags].map((flag) => `Ceph still has ${flag}`),
     ...(night.outage() === undefined ? [] : ['the failure is not over']),
-    ...Object.values(night.state.claims).flatMap(({ purpose, target }) =>
+    ...Object.values(night.state.requests).flatMap(({ purpose, target }) =>
       purpose === 'ups' ? [`a request for ${target} is left`] : [],
     ),
   ]

@@ -20,7 +20,7 @@ export const POWER_MUTANTS: readonly Mutant[] = [
     name: 'a forced shutdown outlives the boot of the watchdog’s machine',
     edits: edit(
       'ups/battery/runtime.ts',
-      'if (row.heardAt.bootId !== now.bootId) return false',
+      'if (row.lastReplyAt.bootId !== now.bootId) return false',
       'if (false) return false',
     ),
     first: 'a UPS that has not responded since',
@@ -145,8 +145,8 @@ export const POWER_MUTANTS: readonly Mutant[] = [
     name: 'ignored services are taken for released watchdogs',
     edits: edit(
       'ups/action-results.ts',
-      "haWay === 'ignore' ? recordServicesIgnored(edit, cluster) : recordHaReleased(edit, cluster)",
-      'haWay === undefined ? recordServicesIgnored(edit, cluster) : recordHaReleased(edit, cluster)',
+      "haMethod === 'ignore' ? recordServicesIgnored(edit, cluster) : recordHaReleased(edit, cluster)",
+      'haMethod === undefined ? recordServicesIgnored(edit, cluster) : recordHaReleased(edit, cluster)',
     ),
     first: 'HA that can only ignore',
   },
@@ -170,7 +170,7 @@ export const POWER_MUTANTS: readonly Mutant[] = [
     edits: edit(
       'ups/hosts/shut-down.ts',
       'if (isVerifiedOff(edit.state, host.host, edit.now)) return recordHostOff(edit, host)\n  const from',
-      'if (host.ask.taken) return recordHostOff(edit, host)\n  const from',
+      'if (host.attempt.taken) return recordHostOff(edit, host)\n  const from',
     ),
     first: 'in a power failure, a node that hangs',
   },
@@ -187,7 +187,7 @@ export const POWER_MUTANTS: readonly Mutant[] = [
     name: 'SSH is never used for the shutdown',
     edits: edit(
       'ups/hosts/shut-down.ts',
-      "ways[Math.floor(ask.attempts / TRIES_PER_METHOD) % ways.length] ?? 'api'",
+      "ways[Math.floor(attempt.attempts / TRIES_PER_METHOD) % ways.length] ?? 'api'",
       "'api'",
     ),
     first: 'in a power failure, SSH is used',
@@ -280,7 +280,7 @@ export const POWER_MUTANTS: readonly Mutant[] = [
   },
   {
     name: 'a host that waits for its outlet counts as late',
-    edits: edit('ups/hosts/bring-back.ts', '  if (!isNoted) edit.setHost(host, { wayAt: edit.now })\n', ''),
+    edits: edit('ups/hosts/bring-back.ts', '  if (!isNoted) edit.setHost(host, { startMethodSince: edit.now })\n', ''),
     first: 'in a power failure, hosts that start by their outlet',
   },
   {
@@ -293,13 +293,13 @@ export const POWER_MUTANTS: readonly Mutant[] = [
     edits: edit(
       'ups/hosts/bring-back.ts',
       'const waitMs = msUntilHostMayStart(edit, host)',
-      'const waitMs = host.ask.attempts > 0 ? 0 : msUntilHostMayStart(edit, host)',
+      'const waitMs = host.attempt.attempts > 0 ? 0 : msUntilHostMayStart(edit, host)',
     ),
     first: 'the restart after a power failure staggers',
   },
   {
     name: 'a host that boots slowly takes another host’s turn',
-    edits: edit('ups/hosts/bring-back.ts', '    own.sort((a, b) => a.ask.attempts - b.ask.attempts)\n', ''),
+    edits: edit('ups/hosts/bring-back.ts', '    own.sort((a, b) => a.attempt.attempts - b.attempt.attempts)\n', ''),
     first: 'the restart after a power failure wakes',
   },
   {
@@ -329,7 +329,7 @@ export const POWER_MUTANTS: readonly Mutant[] = [
     edits: [
       ...edit(
         'ups/hosts/bring-back.ts',
-        'return mayStart(edit, host.fed) ? msUntilUpsesHaveCapacity',
+        'return mayStart(edit, host.hostPlan) ? msUntilUpsesHaveCapacity',
         'return true ? msUntilUpsesHaveCapacity',
       ),
       ...edit('actions/holds.ts', 'battery: [hostOnBatteryRule]', 'battery: []'),

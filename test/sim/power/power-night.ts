@@ -260,8 +260,8 @@ export class PowerNight {
         quiet: world.holding().length === 0 && (!world.haArmed || !world.hasHa()),
         holding: world.holding(),
         disarmed: world.ha === 'disarmed',
-        way: world.spec.haWay ?? 'disarm',
-        ...(world.spec.haWay === 'none' ? { why: 'Sys.Console is missing' } : {}),
+        way: world.spec.haMethod ?? 'disarm',
+        ...(world.spec.haMethod === 'none' ? { why: 'Sys.Console is missing' } : {}),
         services: Object.values(world.guests)
           .filter(({ ha }) => ha === true && world.ha !== 'ignoring')
           .map(({ id }) => ({ sid: id.replace('qemu/', 'vm:'), request: 'started' })),

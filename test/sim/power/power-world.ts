@@ -178,10 +178,10 @@ export class PowerWorld {
     switch (action.do) {
       case 'quiet-ha':
         return {
-          afterS: action.way === 'disarm' ? DISARM_S : MANAGER_ROUND_S,
+          afterS: action.method === 'disarm' ? DISARM_S : MANAGER_ROUND_S,
           end: () => {
             if (!this.#quorate()) return failed('no quorum')
-            return this.#setHa(action.way === 'disarm' ? 'disarmed' : 'ignoring', done)
+            return this.#setHa(action.method === 'disarm' ? 'disarmed' : 'ignoring', done)
           },
         }
       case 'arm-ha':

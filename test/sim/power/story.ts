@@ -70,7 +70,7 @@ export function expectWhole(site: PowerNight): void {
   expect(world.haArmed).toBe(true)
   expect([...world.cephFlags]).toEqual([])
   expect(site.outage()).toBeUndefined()
-  expect(Object.values(site.state.claims).filter(({ purpose }) => purpose === 'ups')).toEqual([])
+  expect(Object.values(site.state.requests).filter(({ purpose }) => purpose === 'ups')).toEqual([])
 }
 
 export function comesBack(site: PowerNight, seconds = 3 * HOUR): void {

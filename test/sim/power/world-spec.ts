@@ -39,6 +39,6 @@ export type WorldSpec = {
   /** The charge below which each UPS reports a low battery. By default it does so with two minutes left. */
   readonly lowChargePercent?: number
   readonly qdevice?: boolean
-  readonly haWay?: 'disarm' | 'ignore' | 'none'
+  readonly haMethod?: 'disarm' | 'ignore' | 'none'
   readonly ceph?: boolean
 }

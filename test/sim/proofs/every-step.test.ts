@@ -29,9 +29,9 @@ function begin(options: ProofSiteOptions = {}): ProofNight {
 
 /** Names the step that the stored state is at: that of the host, of its last action, and of the power operation. */
 function stepOf({ run, sim }: ProofNight): string {
-  const [operation] = Object.values(sim.durable.intents)
+  const [operation] = Object.values(sim.durable.operations)
   const action = run.lastAction?.result === undefined ? run.lastAction?.what : undefined
-  return [run.hosts[0]?.step, action, operation?.barrier, operation?.legs[0]?.step].filter(Boolean).join(', ')
+  return [run.hosts[0]?.step, action, operation?.phase, operation?.outlets[0]?.step].filter(Boolean).join(', ')
 }
 
 const STEPS = new Set<string>()
@@ -125,7 +125,7 @@ test.skipIf(!hasRelease)(
     const release = await importRelease()
     atEveryStep({}, (night) => {
       const { sim } = night
-      for (const name of ['hosts', 'claims', 'intents', 'commands', 'updateRuns'] as const)
+      for (const name of ['hosts', 'requests', 'operations', 'commands', 'updateRuns'] as const)
         for (const row of Object.values(sim.durable[name])) expect(release.troubleWith(name, row)).toBeUndefined()
       const cuts = night.cuts.length
       sim.crash({ downMs: 5 * SECOND })

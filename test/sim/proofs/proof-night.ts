@@ -134,10 +134,10 @@ export class ProofNight extends UpdateNight {
     assert(this.run.ended, report)
     assert.equal(this.proof?.outcome?.code, code, report)
     assert(
-      sim.runUntilTrue(() => Object.keys(sim.durable.intents).length === 0, 5 * MINUTE),
+      sim.runUntilTrue(() => Object.keys(sim.durable.operations).length === 0, 5 * MINUTE),
       'an operation is left',
     )
-    assert.deepEqual(sim.durable.claims, {})
+    assert.deepEqual(sim.durable.requests, {})
     assert(
       sim.world.strips[0]?.outlets.every(({ on }) => on),
       'an outlet is left off',
@@ -149,9 +149,9 @@ export class ProofNight extends UpdateNight {
   }
 
   /** Checks the real state of the world when a test issues an OFF. */
-  #check({ intents }: State, effect: Effect): void {
+  #check({ operations }: State, effect: Effect): void {
     if (effect.kind !== 'command') return void (effect.kind === 'probe' || this.effects.push(effect))
-    const { target = '', verifiesMapping } = intents[effect.command.intent] ?? {}
+    const { target = '', verifiesMapping } = operations[effect.command.operation] ?? {}
     if (effect.command.op !== 'off' || !verifiesMapping) return
     const { sim, proxmox } = this
     const { guests, nodes, cephFlags, tasks } = proxmox.cluster

@@ -362,9 +362,9 @@ const interruptionStories: ProofStories = {
 
   'a cut that is delayed is not sent, and the host is checked again'(open) {
     const night = open().proved(1, 'pve1').prove().requestsCut()
-    const request = Object.values(night.sim.state.claims).find(isProofCut) as PowerRequest
+    const request = Object.values(night.sim.state.requests).find(isProofCut) as PowerRequest
     const value = { ...request, madeAt: later(request.madeAt, -3 * MINUTE) }
-    night.sim.rewrite({ collection: 'claims', key: request.id, value })
+    night.sim.rewrite({ collection: 'requests', key: request.id, value })
     expect(night.ends('proved').proof?.cut?.attempt).toBe(2)
   },
 

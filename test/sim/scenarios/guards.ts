@@ -241,7 +241,7 @@ const seenScenarios: readonly Scenario[] = [
       } as const
       const until = { renewedAt: sim.now(), ttlMs: 15 * MINUTE }
       const value: PowerRequest = { ...request, goal: 'hands-off', blocks: ['recovery'], until, madeAt: sim.now() }
-      sim.rewrite({ collection: 'claims', key: value.id, value })
+      sim.rewrite({ collection: 'requests', key: value.id, value })
       sim.act({ kind: 'hang', host: 'pve1' })
       demandHeld(sim, 'pve1', 0, 'updating', 14 * MINUTE)
       demandCut(sim, 0, 'a dead update cannot mute recovery for ever')

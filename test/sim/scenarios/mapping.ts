@@ -132,7 +132,7 @@ const namingScenarios: readonly Scenario[] = [
       const strips = world.strips.map((strip) => (strip.name === 'rack' ? { ...strip, aliases } : strip))
       const sim = site(under, { ...rest, world: { ...world, strips } })
       sim.act({ kind: 'hang', host: 'fall' })
-      wait(sim, 5 * MINUTE, 'it is cut', () => operationOf(sim, 'fall')?.barrier === 'holding')
+      wait(sim, 5 * MINUTE, 'it is cut', () => operationOf(sim, 'fall')?.phase === 'holding')
       demand(sim, operationOf(sim, 'fall')?.level === 1 && sim.isOn('rack', 1), 'by its BMC')
     },
   },
@@ -147,7 +147,7 @@ export const mappingScenarios: readonly Scenario[] = [
       const sim = site(under)
       sim.act({ kind: 'break-boot', host: 'pve1', boots: 5 })
       sim.act({ kind: 'hang', host: 'pve1' })
-      wait(sim, 3 * MINUTE, 'it is cut', () => operationOf(sim, 'pve1')?.barrier === 'holding')
+      wait(sim, 3 * MINUTE, 'it is cut', () => operationOf(sim, 'pve1')?.phase === 'holding')
       sim.lies.push({ host: 'pve1', says: 'life' })
       wait(sim, 40 * SECOND, 'it is on', () => sim.isOn('strip', 0))
       demand(sim, sim.has('mapping-suspect', 'pve1'), 'it is reported')
@@ -180,9 +180,14 @@ export const mappingScenarios: readonly Scenario[] = [
       sim.lies.push({ host: 'pve2', says: 'silence' })
       sim.runFor(10.1 * SECOND)
       sim.lies.length = 0
-      wait(sim, SECOND, 'it is seen unresponsive', () => (operationOf(sim, 'pve1')?.othersSilent?.length ?? 0) > 0)
+      wait(
+        sim,
+        SECOND,
+        'it is seen unresponsive',
+        () => (operationOf(sim, 'pve1')?.othersUnresponsive?.length ?? 0) > 0,
+      )
       sim.runFor(2 * MINUTE)
-      demand(sim, operationOf(sim, 'pve1')?.barrier === 'holding', 'chance does not end the hold')
+      demand(sim, operationOf(sim, 'pve1')?.phase === 'holding', 'chance does not end the hold')
     },
   },
   {

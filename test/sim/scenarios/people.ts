@@ -79,7 +79,7 @@ export const peopleScenarios: readonly Scenario[] = [
       demand(sim, sim.count('cycle-planned') === 0, 'and no outage was made of it')
       demand(
         sim,
-        Object.keys(sim.state.claims).length === 0 && sim.state.outlets['strip/0']?.offOnPurpose === undefined,
+        Object.keys(sim.state.requests).length === 0 && sim.state.outlets['strip/0']?.offOnPurpose === undefined,
         'nothing is left',
       )
     },
@@ -108,7 +108,7 @@ export const peopleScenarios: readonly Scenario[] = [
       sim.act({ kind: 'person-switches', strip: 'strip', outlet: 0, on: true })
       sim.runFor(10 * MINUTE)
       demand(sim, sim.isOn('strip', 0), 'we do not fight with the person')
-      demand(sim, Object.keys(sim.state.claims).length === 0, 'the order is over')
+      demand(sim, Object.keys(sim.state.requests).length === 0, 'the order is over')
     },
   },
   {
@@ -163,7 +163,7 @@ export const peopleScenarios: readonly Scenario[] = [
       untilCut(sim)
       sim.order(switchOrder('pve1', 'on'))
       wait(sim, MINUTE, 'it is on', () => sim.isOn('strip', 0))
-      wait(sim, MINUTE, 'the operations are done', () => Object.keys(sim.state.intents).length === 0)
+      wait(sim, MINUTE, 'the operations are done', () => Object.keys(sim.state.operations).length === 0)
     },
   },
   {
@@ -318,7 +318,7 @@ export const peopleScenarios: readonly Scenario[] = [
       sim.runFor(2 * MINUTE)
       demand(
         sim,
-        Object.keys(sim.state.intents).length === 0 && Object.keys(sim.state.claims).length === 0,
+        Object.keys(sim.state.operations).length === 0 && Object.keys(sim.state.requests).length === 0,
         'nothing is left',
       )
     },

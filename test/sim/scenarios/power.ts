@@ -21,14 +21,14 @@ export const powerScenarios: readonly Scenario[] = [
       const sim = site(under)
       sim.mishap({ kind: 'late', op: 'off', ms: 14_900 })
       sim.act({ kind: 'hang', host: 'pve1' })
-      wait(sim, 3 * MINUTE, 'the OFF is out', () => operationOf(sim, 'pve1')?.legs[0]?.offCommittedAt !== undefined)
+      wait(sim, 3 * MINUTE, 'the OFF is out', () => operationOf(sim, 'pve1')?.outlets[0]?.offCommittedAt !== undefined)
       sim.runFor(SECOND)
       sim.act({ kind: 'heal', host: 'pve1' })
       sim.order({ by: 'op', order: 'maintenance', host: 'pve1', forMs: HOUR, reason: 'hands off' })
       sim.order({ by: 'op', order: 'switch', target: 'pve1', goal: 'on', reason: 'stop it', protected: false })
       sim.runFor(3 * MINUTE)
       demand(sim, sim.isOn('strip', 0), 'it ends on')
-      demand(sim, Object.keys(sim.state.intents).length === 0, 'and the operation is done')
+      demand(sim, Object.keys(sim.state.operations).length === 0, 'and the operation is done')
     },
   },
   {
@@ -45,7 +45,7 @@ export const powerScenarios: readonly Scenario[] = [
       const sim = site(under)
       sim.mishap({ kind: 'slow', op: 'off', ms: 14 * SECOND })
       sim.act({ kind: 'hang', host: 'pve1' })
-      wait(sim, 3 * MINUTE, 'the OFF is out', () => operationOf(sim, 'pve1')?.legs[0]?.offCommittedAt !== undefined)
+      wait(sim, 3 * MINUTE, 'the OFF is out', () => operationOf(sim, 'pve1')?.outlets[0]?.offCommittedAt !== undefined)
       sim.runFor(3 * SECOND)
       sim.act({ kind: 'heal', host: 'pve1' })
       wait(sim, 5 * MINUTE, 'the operation is over', () => operationOf(sim, 'pve1') === undefined)
@@ -132,7 +132,7 @@ export const powerScenarios: readonly Scenario[] = [
       const sim = site(under, fullSite({}, {}, false))
       untilCut(sim, 'pve1', 0)
       sim.act({ kind: 'strip-offline', strip: 'strip' })
-      wait(sim, HOUR, 'it is stuck', () => operationOf(sim, 'pve1')?.barrier === 'stuck')
+      wait(sim, HOUR, 'it is stuck', () => operationOf(sim, 'pve1')?.phase === 'stuck')
       sim.act({ kind: 'hang', host: 'fall' })
       wait(sim, 5 * MINUTE, 'another device’s host is cycled', () => !sim.isOn('rack', 1))
       sim.act({ kind: 'hang', host: 'pve2' })
@@ -199,7 +199,7 @@ export const powerScenarios: readonly Scenario[] = [
       sim.mishap({ kind: 'lost', op: 'off', device: 'rack' })
       sim.act({ kind: 'hang', host: 'duo' })
       wait(sim, 4 * MINUTE, 'the first is off', () => !sim.isOn('strip', 2))
-      demand(sim, operationOf(sim, 'duo')?.barrier === 'all-off', 'the hold waits for the second')
+      demand(sim, operationOf(sim, 'duo')?.phase === 'all-off', 'the hold waits for the second')
       wait(sim, MINUTE, 'the second is off', () => !sim.isOn('rack', 0))
       const offMs = sim.nowMs
       demand(sim, sim.hostState('duo') === 'off', 'only now the host is without power')
@@ -293,8 +293,8 @@ export const powerScenarios: readonly Scenario[] = [
     run: (under) => {
       const sim = site(under)
       untilCut(sim)
-      const request = operationOf(sim, 'pve1')?.claim.id ?? ''
-      sim.rewrite({ collection: 'claims', key: request, value: undefined })
+      const request = operationOf(sim, 'pve1')?.request.id ?? ''
+      sim.rewrite({ collection: 'requests', key: request, value: undefined })
       wait(sim, 2 * MINUTE, 'it is on', () => sim.isOn('strip', 0))
       wait(sim, MINUTE, 'the operation is done', () => operationOf(sim, 'pve1') === undefined)
     },

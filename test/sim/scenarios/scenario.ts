@@ -35,14 +35,14 @@ export function wait(sim: Simulation, ms: number, rule: string, done: () => bool
 
 export function operationOf(sim: Simulation, target: string): PowerOperation | undefined {
   if (!sim.running) return undefined
-  return Object.values(sim.state.intents).find((operation) => operation.target === target)
+  return Object.values(sim.state.operations).find((operation) => operation.target === target)
 }
 
 /** Hangs a host and runs until its outlet is off. */
 export function untilCut(sim: Simulation, host = 'pve1', outlet = 0): void {
   sim.act({ kind: 'hang', host })
   wait(sim, 5 * MINUTE, `${host} is cut`, () => !sim.isOn('strip', outlet))
-  wait(sim, MINUTE, 'the hold begins', () => operationOf(sim, host)?.barrier === 'holding')
+  wait(sim, MINUTE, 'the hold begins', () => operationOf(sim, host)?.phase === 'holding')
 }
 
 /** Returns the guards that currently hold a host. */

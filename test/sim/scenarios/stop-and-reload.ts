@@ -15,7 +15,7 @@ export const stopAndReloadScenarios: readonly Scenario[] = [
       sim.runFor(MINUTE)
       sim.start()
       sim.runFor(5 * MINUTE)
-      demand(sim, sim.crumbs.length === 0 && Object.keys(sim.state.intents).length === 0, 'nothing is left open')
+      demand(sim, sim.crumbs.length === 0 && Object.keys(sim.state.operations).length === 0, 'nothing is left open')
     },
   },
   {
@@ -40,7 +40,7 @@ export const stopAndReloadScenarios: readonly Scenario[] = [
       wait(sim, 3 * MINUTE, 'a cycle is planned', () => sim.has('cycle-planned', 'pve1'))
       sim.stop()
       wait(sim, 10 * SECOND, 'it has stopped', () => !sim.running)
-      demand(sim, sim.isOn('strip', 0) && Object.keys(sim.durable.intents).length === 0, 'nothing was cut')
+      demand(sim, sim.isOn('strip', 0) && Object.keys(sim.durable.operations).length === 0, 'nothing was cut')
     },
   },
   {
@@ -88,7 +88,7 @@ export const stopAndReloadScenarios: readonly Scenario[] = [
         early.runFor(10 * MINUTE)
         demand(
           early,
-          early.isOn('strip', 0) && Object.keys(early.state.intents).length === 0,
+          early.isOn('strip', 0) && Object.keys(early.state.operations).length === 0,
           'a power operation is given up',
         )
       }

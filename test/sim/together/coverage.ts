@@ -44,7 +44,7 @@ export class Coverage {
 
   /** Records a change that was sent, or the code of an event. */
   note(sign: string): void {
-    const operations = Object.values(this.#site.watchdog.daemon?.state().intents ?? {})
+    const operations = Object.values(this.#site.watchdog.daemon?.state().operations ?? {})
     const isRecovery = operations.some(
       ({ purpose, target }) => purpose === 'recovery' && sign === `outlet ${target} off`,
     )

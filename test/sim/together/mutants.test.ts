@@ -40,7 +40,7 @@ const MUTANTS: readonly Mutant[] = [
   {
     name: 'HA is armed in the middle of the shutdown',
     story: 'HA stays disarmed if a timed disarm expires in the middle of the shutdown',
-    mutate: also('shutdown-node', { do: 'arm-ha', way: 'disarm' }),
+    mutate: also('shutdown-node', { do: 'arm-ha', method: 'disarm' }),
     fault: /^pve1 fenced itself/,
   },
   {

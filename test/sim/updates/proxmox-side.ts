@@ -124,7 +124,7 @@ export class ProxmoxSide {
     }
     const task = 'guest' in action ? cluster.tasks.find((each) => each.serial === serial) : undefined
     stepCluster(this.#sim.world, cluster)
-    const endMs = (task?.endsAtMs ?? this.#sim.nowMs) + ('way' in action ? 30 : 1) * SECOND
+    const endMs = (task?.endsAtMs ?? this.#sim.nowMs) + ('method' in action ? 30 : 1) * SECOND
     this.#sim.at(endMs, () =>
       end(
         task === undefined || task.status === 'OK'
@@ -152,7 +152,7 @@ function messageOf(error: unknown): string {
 type Request = [string, string, Record<string, string>?]
 
 function requestsOf(action: ClusterAction): Request[] {
-  if (!('way' in action) || action.way === 'disarm') return [requestOf(action)]
+  if (!('method' in action) || action.method === 'disarm') return [requestOf(action)]
   return action.services.map(({ sid, request }) => [
     'PUT',
     `/cluster/ha/resources/${sid}`,

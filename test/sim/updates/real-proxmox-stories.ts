@@ -63,7 +63,7 @@ export const realProxmoxStories: Stories = {
     for (const type of ['qemu', 'lxc'] as const) {
       const night = open({ guests: [{ ...DB, type, storage: 'local' }], updates: { localDisks: 'copy' } })
       night.guest('db').snapshots.push(SNAPSHOT)
-      expect(night.plan(PVE1).hosts[0]?.guests).toMatchObject([{ way: 'blocked' }])
+      expect(night.plan(PVE1).hosts[0]?.guests).toMatchObject([{ handling: 'blocked' }])
       expect(night.order('run', PVE1).stops('guest-unmovable', /has a snapshot/).actions).toEqual([])
     }
   },

@@ -47,7 +47,7 @@ export function demandRestored({ proxmox: { cluster }, sim }: UpdateNight): void
   assert.equal(cluster.ha.armed, 'armed', 'HA is left disarmed')
   assert(!cluster.ha.services.some(({ requested }) => requested === 'ignored'), 'an HA resource is left ignored')
   assert(!cluster.cephFlags?.has('noout'), 'noout is left set')
-  assert(!Object.values(sim.durable.claims).some(({ purpose }) => purpose === 'update'), 'a request is left')
+  assert(!Object.values(sim.durable.requests).some(({ purpose }) => purpose === 'update'), 'a request is left')
   assert(!sim.inbox.fires('UpdateStopped'), 'the alert still fires')
   assert(sim.inbox.of('UpdateEnded').length > 0, 'the end is not reported')
 }

@@ -81,7 +81,7 @@ const inside = (facts: Partial<HostFacts>) => (at: Moment) => {
 }
 const supply = (supply: string) => (at: Moment) => Object.assign(at.state.upsUnits.rack!, { supply })
 const switching = (target: string) => (at: Moment) =>
-  Object.assign(at.state.intents, { cycle: { ...Object.values(powerCyclingState().intents)[0], target } })
+  Object.assign(at.state.operations, { cycle: { ...Object.values(powerCyclingState().operations)[0], target } })
 const NO_MODULE = { code: 'dkms', blocks: 'reboot', sentence: 'A module is missing.' } as const
 
 const IN_THE_CLUSTER: [string, string, Change][] = [

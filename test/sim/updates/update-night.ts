@@ -52,8 +52,8 @@ export class UpdateNight {
         decided: (_before, { effects }) => {
           for (const effect of effects) this.#take(effect)
         },
-        sent: ({ op, intent }) => {
-          const { target = '', purpose } = this.sim.state.intents[intent] ?? {}
+        sent: ({ op, operation }) => {
+          const { target = '', purpose } = this.sim.state.operations[operation] ?? {}
           assert(
             op !== 'off' || purpose === 'operator' || !this.inside(target).dpkg,
             `${target} is cut while dpkg runs`,
@@ -244,7 +244,7 @@ export class UpdateNight {
       if (!killAt.sent) return
     }
     this.actions.push(this.run.lastAction?.what ?? '')
-    if ('guest' in work || 'way' in work || work.do === 'ceph-flags' || work.do === 'wake')
+    if ('guest' in work || 'method' in work || work.do === 'ceph-flags' || work.do === 'wake')
       return this.proxmox.act(work, end)
     const outcome = this.inside(host).act(work)
     sim.at(sim.nowMs + SECOND, () => end(outcome.ok ? DONE : failed(outcome.sentence)))

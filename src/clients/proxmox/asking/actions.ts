@@ -32,7 +32,7 @@ export async function act(
   switch (action.do) {
     case 'quiet-ha':
     case 'arm-ha':
-      return (action.way === 'disarm' ? checkDisarmSupport(cluster) : undefined) ?? send(haRequests(action))
+      return (action.method === 'disarm' ? checkDisarmSupport(cluster) : undefined) ?? send(haRequests(action))
     case 'ceph-flags':
       return send(action.flags.map((flag) => put('/cluster/ceph/flags/{flag}', { flag, value: action.set ? 1 : 0 })))
     case 'start-guest':
@@ -69,7 +69,7 @@ function checkDisarmSupport(cluster: ClusterClient): ClusterActionOutcome | unde
 }
 
 function haRequests(action: ActionOf<'quiet-ha' | 'arm-ha'>): readonly ApiRequest[] {
-  if (action.way === 'ignore') {
+  if (action.method === 'ignore') {
     return action.services.map(({ sid, request }) =>
       put('/cluster/ha/resources/{sid}', { sid, state: action.do === 'quiet-ha' ? 'ignored' : request }),
     )

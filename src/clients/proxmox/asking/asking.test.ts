@@ -267,8 +267,8 @@ describe('starting a guest', () => {
 
 test('HA is disarmed and armed with requests that match the API schema', async () => {
   const { watch, first, second } = await cluster((_, { method }) => (method === 'POST' ? { data: null } : undefined))
-  expect(await watch.act({ do: 'quiet-ha', way: 'disarm' })).toEqual({ ok: true, value: undefined })
-  expect(await watch.act({ do: 'arm-ha', way: 'disarm' })).toEqual({ ok: true, value: undefined })
+  expect(await watch.act({ do: 'quiet-ha', method: 'disarm' })).toEqual({ ok: true, value: undefined })
+  expect(await watch.act({ do: 'arm-ha', method: 'disarm' })).toEqual({ ok: true, value: undefined })
   const posts = [first, second].flatMap(({ asked }) => asked.filter(({ method }) => method === 'POST'))
   expect(posts.map(({ path, params }) => [path, params])).toEqual([
     ['/cluster/ha/status/disarm-ha', { 'resource-mode': 'ignore' }],
@@ -315,15 +315,15 @@ describe('an action', () => {
 
   test.each<[ClusterAction, string[]]>([
     [
-      { do: 'quiet-ha', way: 'disarm', mode: 'freeze' },
+      { do: 'quiet-ha', method: 'disarm', mode: 'freeze' },
       ['pve1: POST /cluster/ha/status/disarm-ha resource-mode=freeze'],
     ],
     [
-      { do: 'quiet-ha', way: 'ignore', services },
+      { do: 'quiet-ha', method: 'ignore', services },
       ['pve1: PUT /cluster/ha/resources/vm:100 state=ignored', 'pve1: PUT /cluster/ha/resources/vm:101 state=ignored'],
     ],
     [
-      { do: 'arm-ha', way: 'ignore', services },
+      { do: 'arm-ha', method: 'ignore', services },
       ['pve1: PUT /cluster/ha/resources/vm:100 state=started', 'pve1: PUT /cluster/ha/resources/vm:101 state=stopped'],
     ],
     [{ do: 'ceph-flags', set: true, flags: ['noout'] }, ['pve1: PUT /cluster/ceph/flags/noout value=1']],

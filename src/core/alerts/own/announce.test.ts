@@ -101,9 +101,9 @@ describe('the order of updates', () => {
     const rig = new Rig()
     rig.plan({}, [{ offCommittedAt: rig.now }])
     const { all } = rig.change((draft) => {
-      draft.put('intents', 'plan-1', undefined)
+      draft.put('operations', 'plan-1', undefined)
       draft.put('hostsNow', 'pve2', { ...hostNow('pve2', 'down', 3) })
-      draft.report('cycle-done', 'It is on.', { host: 'pve2', intent: 'plan-1' })
+      draft.report('cycle-done', 'It is on.', { host: 'pve2', operation: 'plan-1' })
       draft.report('cycle-cut-short', 'It is ended early.', { host: 'pve2' })
     })
     const words = all.map((each) => (each.kind === 'note' ? each.code : `${each.labels.alertname} ${each.status}`))

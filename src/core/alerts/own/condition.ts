@@ -114,9 +114,9 @@ export class AlertContext {
   }
 
   #hasActivePowerOperation(host: HostPolicy): boolean {
-    return operationsIn(this.state.intents).some(
+    return operationsIn(this.state.operations).some(
       (operation) =>
-        operation.barrier !== 'checking' && (operation.target === host.name || switchesOutletOf(operation, host)),
+        operation.phase !== 'checking' && (operation.target === host.name || switchesOutletOf(operation, host)),
     )
   }
 
@@ -127,7 +127,7 @@ export class AlertContext {
 }
 
 function switchesOutletOf(operation: PowerOperation, host: HostPolicy): boolean {
-  return operation.legs.some(({ ref }) =>
+  return operation.outlets.some(({ ref }) =>
     host.levels.some((level) => level.some(({ device, outlet }) => device === ref.device && outlet === ref.outlet)),
   )
 }

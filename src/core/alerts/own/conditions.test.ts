@@ -86,7 +86,7 @@ const EXAMPLES: readonly Example[] = [
     why: 'Outlet strip/1 of pve2 is being turned off for 10 min (cycle 2 of 5): pve2 is down, no reply in 3 rounds.',
     end: (rig) =>
       rig.change((draft) => {
-        draft.put('intents', 'plan-1', undefined)
+        draft.put('operations', 'plan-1', undefined)
         draft.report('cycle-done', 'Outlet strip/1 of pve2 is verified on.', { host: 'pve2' })
       }),
     over: 'Outlet strip/1 of pve2 is verified on.',
@@ -108,11 +108,11 @@ const EXAMPLES: readonly Example[] = [
     name: 'ProxmoxOutletNotOn',
     labels: host,
     begin: (rig) =>
-      rig.plan({ barrier: 'all-on', onFailedTold: true, turningOnSince: rig.now }, [
+      rig.plan({ phase: 'all-on', onFailureReported: true, turningOnSince: rig.now }, [
         { step: 'turning-on', offCommittedAt: rig.now, lastError: { code: 'timeout', sentence: 'No reply.' } },
       ]),
     why: 'The watchdog turned off outlet strip/1 and has been trying to restore power for 0 s: No reply. The watchdog keeps trying.',
-    end: (rig) => rig.change((draft) => draft.put('intents', 'plan-1', undefined)),
+    end: (rig) => rig.change((draft) => draft.put('operations', 'plan-1', undefined)),
     over: 'All outlets for pve2 are confirmed to be on.',
   },
   {

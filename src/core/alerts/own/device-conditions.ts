@@ -156,7 +156,7 @@ function outletFaultCondition(codes: readonly OutletFault['code'][], summary: st
 
 function isOffAfterTripping({ state }: AlertContext, key: string): boolean {
   const record = state.outlets[key]
-  if (record?.tripped === undefined || record.personOffSince === undefined) return false
+  if (record?.tripped === undefined || record.manuallyOffSince === undefined) return false
   return hostsOnOutlet(state, splitOutletKey(key)).length > 0 || outletOf(state, splitOutletKey(key)) !== undefined
 }
 

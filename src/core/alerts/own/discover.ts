@@ -141,8 +141,8 @@ function openPowerPlanAlerts(context: AlertContext): void {
  * without any change to the state.
  */
 function openPowerOperationAlerts(context: AlertContext): void {
-  for (const operation of operationsIn(context.state.intents)) {
-    const isNew = context.isFreshStart || context.before.intents[operation.id] !== operation
+  for (const operation of operationsIn(context.state.operations)) {
+    const isNew = context.isFreshStart || context.before.operations[operation.id] !== operation
     if (isNew && isRealPowerCycle(operation) && hasCommittedPowerOff(operation))
       openAlert(context, 'ProxmoxPowerCycle', operation.target)
     if (isPowerOnOverdue(context, operation)) openAlert(context, 'ProxmoxOutletNotOn', operation.target)

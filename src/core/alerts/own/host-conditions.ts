@@ -27,7 +27,7 @@ type HostAlertName = Extract<
 
 type ChangeDetector = Condition['isTouched']
 const powerControlChanged: ChangeDetector = (before, after) =>
-  before.claims !== after.claims || before.outlets !== after.outlets || before.powerOutages !== after.powerOutages
+  before.requests !== after.requests || before.outlets !== after.outlets || before.powerOutages !== after.powerOutages
 const hostRecordChanged: ChangeDetector = (before, after, host) => before.hosts[host] !== after.hosts[host]
 /** Detects changes to a host's health, or to the power requests and power failures that may affect it. */
 const healthChanged: ChangeDetector = (before, after, host) =>
@@ -103,11 +103,11 @@ export const hostConditions: Record<HostAlertName, Condition> = {
       `Its probes are conclusive again: ${host} is ${hostStateOf(context, host).now?.verdict ?? 'being watched'}.`,
   },
   ProxmoxPowerCycleFailed: {
-    isTouched: (before, after, host) => before.intents !== after.intents || healthChanged(before, after, host),
+    isTouched: (before, after, host) => before.operations !== after.operations || healthChanged(before, after, host),
     judge: unhealthyHostCheck((context, host, _now, record) => {
       if (!isRaised(record)) return 'over'
       const operation = context.operationFor(host.name)
-      return operation !== undefined && operation.barrier !== 'checking' ? 'over' : 'holds'
+      return operation !== undefined && operation.phase !== 'checking' ? 'over' : 'holds'
     }),
     summary: (_context, host) => `The power cycle of ${host} failed`,
     why: (_context, _host, record) => raisedDescriptionOf(record),
@@ -253,7 +253,7 @@ function describeProbeResults(now: LiveHostState | undefined): string {
 
 function describeRecovery(context: AlertContext, host: string): string {
   const operation = context.operationFor(host)
-  if (operation?.barrier === 'checking')
+  if (operation?.phase === 'checking')
     return 'A power cycle is planned; the host will be probed once more before power is cut.'
   if (operation !== undefined) return 'A power cycle is under way.'
   const why = describeRefusals(hostStateOf(context, host).now)

@@ -193,7 +193,7 @@ describe('flapping', () => {
     }
     away(rig)
     const maintenance = rig.change((draft) => {
-      draft.put('claims', 'claim-1', {
+      draft.put('requests', 'claim-1', {
         id: 'claim-1',
         revision: 1,
         target: 'pve2',
@@ -220,7 +220,7 @@ describe('flapping', () => {
       away(rig)
       const request = { id: 'claim-1', revision: 1, target: 'pve2', by: 'cli:root', reason: 'new disks', blocks: [] }
       const { only } = rig.change((draft) => {
-        draft.put('claims', 'claim-1', { ...request, purpose, goal, until: { at: ahead(HOUR) }, madeAt: rig.now })
+        draft.put('requests', 'claim-1', { ...request, purpose, goal, until: { at: ahead(HOUR) }, madeAt: rig.now })
       })
       expect(only).toMatchObject({ status: 'resolved', annotations: { description } })
     },

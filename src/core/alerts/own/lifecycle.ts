@@ -251,7 +251,7 @@ const OUT_OF_SERVICE_REASONS = {
 
 /** Describes why a host is out of service on purpose. */
 function outOfServiceReason(state: State, host: HostPolicy): string {
-  for (const { purpose, goal, target } of requestsIn(state.claims)) {
+  for (const { purpose, goal, target } of requestsIn(state.requests)) {
     if (purpose === 'recovery' || !isTakenOver(host, new Set([target]))) continue
     if (goal === 'off' || (goal === 'hands-off' && purpose !== 'operator')) return OUT_OF_SERVICE_REASONS[purpose]
   }

@@ -3,12 +3,12 @@ import { MINUTE, SECOND } from '../../../../test/faces/clock.ts'
 import { operationOf, Rig, requestOf } from '../../../../test/own-alerts/rig.ts'
 
 const host = { host: 'pve2', cluster: 'home' }
-const about = { host: 'pve2', intent: 'plan-1' }
+const about = { host: 'pve2', operation: 'plan-1' }
 
 describe('each switching is reported once, with its reason', () => {
   test('a requested OFF is reported in the decision that commits it', () => {
     const rig = new Rig()
-    rig.change((draft) => draft.put('claims', 'claim-1', requestOf(rig.now, {})))
+    rig.change((draft) => draft.put('requests', 'claim-1', requestOf(rig.now, {})))
     const off = { kind: 'off', purpose: 'operator', reason: 'new disks' } as const
     expect(rig.plan(off).alerts).toEqual([])
     const { only } = rig.plan(off, [{ offCommittedAt: rig.now }])
@@ -24,7 +24,7 @@ describe('each switching is reported once, with its reason', () => {
       description: 'Outlet strip/1 of pve2 is being turned off at the request of cli:root: new disks.',
       runbook_url: 'docs/runbook.md#proxmoxswitchedoff',
     })
-    expect(rig.plan({ ...off, barrier: 'holding' }, [{ offCommittedAt: rig.now, step: 'off' }]).alerts).toEqual([])
+    expect(rig.plan({ ...off, phase: 'holding' }, [{ offCommittedAt: rig.now, step: 'off' }]).alerts).toEqual([])
   })
 
   test("an OFF request that takes over a power cycle resolves the cycle's alert and sends a notice", () => {
@@ -37,9 +37,9 @@ describe('each switching is reported once, with its reason', () => {
   test('the alert of a power cycle that is ended early states the reason', () => {
     const rig = new Rig()
     const aborted = { code: 'paused', sentence: 'Paused by root.' }
-    rig.plan({ aborted, barrier: 'all-on' }, [{ offCommittedAt: rig.now, step: 'turning-on' }])
+    rig.plan({ aborted, phase: 'all-on' }, [{ offCommittedAt: rig.now, step: 'turning-on' }])
     const { only } = rig.change((draft) => {
-      draft.put('intents', 'plan-1', undefined)
+      draft.put('operations', 'plan-1', undefined)
       draft.report('switched-on', 'Outlet strip/1 of pve2 is verified on.', about)
     })
     expect(only.status).toBe('resolved')
@@ -61,11 +61,11 @@ describe('each switching is reported once, with its reason', () => {
 
   test('an outlet restored from a breadcrumb gets notices instead of a power cycle alert', () => {
     const rig = new Rig()
-    const marked = operationOf(rig.now, { barrier: 'all-on', claim: { id: 'breadcrumb:plan-1', revision: 0 } }, [
+    const marked = operationOf(rig.now, { phase: 'all-on', request: { id: 'breadcrumb:plan-1', revision: 0 } }, [
       { offCommittedAt: rig.now, step: 'turning-on' },
     ])
     const honoured = rig.change((draft) => {
-      draft.put('intents', 'plan-1', marked)
+      draft.put('operations', 'plan-1', marked)
       draft.report('breadcrumb-honoured', 'Outlet strip/1 of pve2 was turned off by the watchdog.', {
         ...about,
         device: 'strip',
@@ -101,7 +101,7 @@ describe('each switching is reported once, with its reason', () => {
 
 describe('manual switching', () => {
   const off = (rig: Rig, key: string) =>
-    rig.change((draft) => draft.put('outlets', key, { key, personOffSince: rig.now, lastState: 'off' }))
+    rig.change((draft) => draft.put('outlets', key, { key, manuallyOffSince: rig.now, lastState: 'off' }))
 
   test('a manually switched outlet is reported with its host', () => {
     const rig = new Rig()
@@ -123,7 +123,7 @@ describe('manual switching', () => {
   test('two outlets that are switched manually at once get two notices', () => {
     const rig = new Rig()
     const both = rig.change((draft) => {
-      for (const key of ['strip/1', 'strip/2']) draft.put('outlets', key, { key, personOffSince: rig.now })
+      for (const key of ['strip/1', 'strip/2']) draft.put('outlets', key, { key, manuallyOffSince: rig.now })
     })
     expect(both.words).toEqual(['OutletSwitchedByPerson notice', 'OutletSwitchedByPerson notice'])
   })

@@ -62,8 +62,9 @@ const NOTICE_BY_EVENT_CODE: Partial<Record<EventCode, NoticeName>> = {
 /** Returns the notices for the one-time events in this decision, including each power switch and its reason. */
 export function noticesOf(context: AlertContext): AlertUpdate[] | undefined {
   const { before } = context
-  const { intents: operations, outlets } = context.state
-  if (context.draft.events.length === 0 && operations === before.intents && outlets === before.outlets) return undefined
+  const { operations, outlets } = context.state
+  if (context.draft.events.length === 0 && operations === before.operations && outlets === before.outlets)
+    return undefined
   const notices: AlertUpdate[] = []
   for (const event of context.draft.events) {
     const name = NOTICE_BY_EVENT_CODE[event.code]
@@ -79,7 +80,7 @@ export function noticesOf(context: AlertContext): AlertUpdate[] | undefined {
       )
   }
   for (const operation of operationsIn(operations)) {
-    if (isCommittedPowerOff(operation) && !isCommittedPowerOff(before.intents[operation.id])) {
+    if (isCommittedPowerOff(operation) && !isCommittedPowerOff(before.operations[operation.id])) {
       addNotice(
         context,
         notices,
@@ -98,11 +99,11 @@ export function noticesOf(context: AlertContext): AlertUpdate[] | undefined {
  * Reports whether an event needs a notice. The power cycle alert already reports the end of a cycle, except for a cycle
  * that was resumed after the state was lost, which has no alert.
  */
-function needsNotice(context: AlertContext, { code, intent: id }: Event): boolean {
+function needsNotice(context: AlertContext, { code, operation: id }: Event): boolean {
   if (code === 'watchdog-late' || code === 'watchdog-suspended') return passesRateLimit(context, code)
   if (code !== 'switched-on' && code !== 'cycle-done') return true
-  const operation = id === undefined ? undefined : context.before.intents[id]
-  return operation?.kind !== 'cycle' || operation.claim.id.startsWith('breadcrumb:')
+  const operation = id === undefined ? undefined : context.before.operations[id]
+  return operation?.kind !== 'cycle' || operation.request.id.startsWith('breadcrumb:')
 }
 
 /** Rate-limits a recurring notice. The time of the last notice is stored in a resolved alert record. */
@@ -127,8 +128,8 @@ function noticeSubjectOf({ code, host, device, outlet, guest }: Event): string {
 }
 
 /** Returns the event's message, and appends the reason of the power operation if the message lacks it. */
-function noticeMessageOf({ before }: AlertContext, { code, intent: id, sentence }: Event): string {
-  const operation = code === 'switched-on' && id !== undefined ? before.intents[id] : undefined
+function noticeMessageOf({ before }: AlertContext, { code, operation: id, sentence }: Event): string {
+  const operation = code === 'switched-on' && id !== undefined ? before.operations[id] : undefined
   return operation === undefined ? sentence : `${sentence} Reason: ${operation.reason}.`
 }
 
@@ -137,7 +138,7 @@ function isCommittedPowerOff(operation: PowerOperation | undefined): boolean {
 }
 
 function describePowerOff({ state }: AlertContext, operation: PowerOperation): string {
-  const by = state.claims[operation.claim.id]?.by ?? operation.purpose
+  const by = state.requests[operation.request.id]?.by ?? operation.purpose
   return `${outletSubjectPhrase(operation)} being turned off at the request of ${by}: ${operation.reason}.`
 }
 
@@ -145,8 +146,8 @@ function describePowerOff({ state }: AlertContext, operation: PowerOperation): s
 function addManualSwitchNotices(context: AlertContext, notices: AlertUpdate[]): void {
   const { before } = context
   for (const { collection, key } of context.draft.changes) {
-    if (collection !== 'outlets' || before.outlets[key]?.personOffSince !== undefined) continue
-    if (context.state.outlets[key]?.personOffSince === undefined) continue
+    if (collection !== 'outlets' || before.outlets[key]?.manuallyOffSince !== undefined) continue
+    if (context.state.outlets[key]?.manuallyOffSince === undefined) continue
     const host = hostsOnOutlet(context.state, splitOutletKey(key))[0]?.name
     if (host === undefined && outletOf(context.state, splitOutletKey(key)) === undefined) continue
     // Tripped outlets are reported by the OutletTripped alert instead.

@@ -3,7 +3,7 @@ import { ago, ahead, HOUR, MINUTE } from '../../../../test/faces/clock.ts'
 import { Rig } from '../../../../test/own-alerts/rig.ts'
 
 describe('an outlet that must be turned on', () => {
-  const turningOn = (rig: Rig) => ({ barrier: 'all-on' as const, turningOnSince: rig.now, mustBeOnBy: ago(MINUTE) })
+  const turningOn = (rig: Rig) => ({ phase: 'all-on' as const, turningOnSince: rig.now, mustBeOnBy: ago(MINUTE) })
 
   test('an overdue ON gets one more minute before the emergency alert fires', () => {
     const rig = new Rig()
@@ -16,16 +16,14 @@ describe('an outlet that must be turned on', () => {
 
   test('a stuck operation raises the emergency alert regardless of its deadline', () => {
     const rig = new Rig()
-    const stuck = rig.plan({ barrier: 'stuck', kind: 'on', mustBeOnBy: undefined }, [{ step: 'turning-on' }])
+    const stuck = rig.plan({ phase: 'stuck', kind: 'on', mustBeOnBy: undefined }, [{ step: 'turning-on' }])
     expect(stuck.words).toEqual(['ProxmoxOutletNotOn firing'])
     expect(stuck.only.severity).toBe('emergency')
   })
 
   test('no emergency alert fires before the deadline, or for an outlet that was never turned off', () => {
     const rig = new Rig()
-    rig.plan({ barrier: 'all-on', turningOnSince: ago(HOUR), mustBeOnBy: ahead(MINUTE) }, [
-      { offCommittedAt: ago(HOUR) },
-    ])
+    rig.plan({ phase: 'all-on', turningOnSince: ago(HOUR), mustBeOnBy: ahead(MINUTE) }, [{ offCommittedAt: ago(HOUR) }])
     expect(rig.state.alerts['ProxmoxOutletNotOn/pve2']).toBeUndefined()
     rig.plan({ ...turningOn(rig), turningOnSince: ago(HOUR) }, [{ step: 'on' }])
     expect(rig.state.alerts['ProxmoxOutletNotOn/pve2']).toBeUndefined()

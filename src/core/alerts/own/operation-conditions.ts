@@ -28,7 +28,7 @@ type OperationAlertName = Extract<ConditionAlertName, 'ProxmoxPowerCycle' | 'Pro
 
 export const operationConditions: Record<OperationAlertName, Condition> = {
   ProxmoxPowerCycle: {
-    isTouched: (before, after) => before.intents !== after.intents,
+    isTouched: (before, after) => before.operations !== after.operations,
     judge: (context, target) => {
       const operation = context.operationFor(target)
       // The power cut in a recovery test is planned work on a drained host, so it must not page anyone.
@@ -47,12 +47,12 @@ export const operationConditions: Record<OperationAlertName, Condition> = {
     },
     end(context, target) {
       const word = operationEndMessage(context, target) ?? `The power cycle of ${targetDisplayName(target)} is over.`
-      const early = Object.values(context.before.intents).find((operation) => operation.target === target)?.aborted
+      const early = Object.values(context.before.operations).find((operation) => operation.target === target)?.aborted
       return early === undefined ? word : `${word} It was cut short: ${early.sentence}`
     },
   },
   ProxmoxOutletNotOn: {
-    isTouched: (before, after) => before.intents !== after.intents || before.devicesNow !== after.devicesNow,
+    isTouched: (before, after) => before.operations !== after.operations || before.devicesNow !== after.devicesNow,
     judge(context, subject, record) {
       if (subject.startsWith(ORPHANED_OUTLET_PREFIX))
         return isRaised(record) && !isOrphanedOutletOn(context, subject) ? 'holds' : 'over'
@@ -71,7 +71,7 @@ export const operationConditions: Record<OperationAlertName, Condition> = {
       if (subject.startsWith(ORPHANED_OUTLET_PREFIX)) return raisedDescriptionOf(record)
       const operation = context.operationFor(subject)
       if (operation === undefined) return ''
-      const off = operation.legs.filter(({ step }) => step !== 'on')
+      const off = operation.outlets.filter(({ step }) => step !== 'on')
       const why = off.find(({ lastError }) => lastError !== undefined)?.lastError?.sentence ?? 'The power is still off.'
       const since =
         operation.turningOnSince === undefined ? '' : ` for ${durationText(context.sinceMs(operation.turningOnSince))}`
@@ -93,20 +93,20 @@ export const operationConditions: Record<OperationAlertName, Condition> = {
  * Reports whether an operation is a real power cycle. An operation that was resumed after the state was lost only turns
  * the power on.
  */
-export function isRealPowerCycle({ kind, claim: request }: PowerOperation): boolean {
+export function isRealPowerCycle({ kind, request }: PowerOperation): boolean {
   return kind === 'cycle' && !request.id.startsWith('breadcrumb:')
 }
 
 /** Reports whether the operation has committed to turning off at least one outlet. */
-export function hasCommittedPowerOff({ legs }: PowerOperation): boolean {
-  for (const { offCommittedAt } of legs) if (offCommittedAt !== undefined) return true
+export function hasCommittedPowerOff({ outlets }: PowerOperation): boolean {
+  for (const { offCommittedAt } of outlets) if (offCommittedAt !== undefined) return true
   return false
 }
 
 /** Reports whether turning the power on is failing, or an outlet has stayed off past its deadline. */
 export function isPowerOnOverdue(context: AlertContext, operation: PowerOperation): boolean {
-  if (operation.barrier !== 'all-on' && operation.barrier !== 'stuck') return false
-  if (operation.onFailedTold === true || operation.barrier === 'stuck') return true
+  if (operation.phase !== 'all-on' && operation.phase !== 'stuck') return false
+  if (operation.onFailureReported === true || operation.phase === 'stuck') return true
   if (operation.mustBeOnBy === undefined || operation.turningOnSince === undefined || !hasCommittedPowerOff(operation))
     return false
   if (!reached(operation.mustBeOnBy, context.now)) return false
@@ -123,7 +123,7 @@ function isOrphanedOutletOn(context: AlertContext, subject: string): boolean {
 
 function describeRequester({ state }: AlertContext, operation: PowerOperation): string {
   if (operation.purpose === 'recovery') return ''
-  return `, at the request of ${state.claims[operation.claim.id]?.by ?? operation.purpose}`
+  return `, at the request of ${state.requests[operation.request.id]?.by ?? operation.purpose}`
 }
 
 /** Returns the message of the event that ended the target's power operation, if it ended in this decision. */

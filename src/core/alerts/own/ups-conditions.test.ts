@@ -39,11 +39,11 @@ function show(rig: Rig, part: Partial<PowerPlanCluster> = {}): Announced {
   return withUps(rig).change((draft) => draft.put('powerSites', 'home', site))
 }
 
-function returning(rig: Rig, toldNotBack: boolean): Announced {
-  const row = { ...outageOf({}), phase: 'returning' as const, toldNotBack }
-  const code = toldNotBack ? 'power-return-stuck' : 'power-outage-over'
+function returning(rig: Rig, notBackReported: boolean): Announced {
+  const row = { ...outageOf({}), phase: 'returning' as const, notBackReported }
+  const code = notBackReported ? 'power-return-stuck' : 'power-outage-over'
   return withUps(rig).change((draft) => {
-    draft.put('powerOutages', 'outage-1', toldNotBack ? row : { ...row, phase: 'over' })
+    draft.put('powerOutages', 'outage-1', notBackReported ? row : { ...row, phase: 'over' })
     draft.report(code, `As ${code} says.`)
   })
 }
@@ -188,7 +188,7 @@ const EXAMPLES: readonly Example[] = [
   {
     name: 'PowerHostNotBack',
     labels: host,
-    begin: (rig) => outage(rig, { step: 'starting', toldLate: true }),
+    begin: (rig) => outage(rig, { step: 'starting', lateReported: true }),
     why: 'Every start method was tried.',
     end: (rig) => outage(rig, { step: 'on' }),
     over: 'Normal recovery now takes over for pve2.',

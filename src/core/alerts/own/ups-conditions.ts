@@ -135,7 +135,7 @@ export const upsConditions: Record<PowerAlertName, Condition> = {
     isTouched: outagesChanged,
     judge({ state }) {
       const outage = activePowerOutage(state)
-      return outage?.phase === 'returning' && outage.toldNotBack === true ? 'holds' : 'over'
+      return outage?.phase === 'returning' && outage.notBackReported === true ? 'holds' : 'over'
     },
     summary: () => 'The cluster has not fully recovered after the power failure',
     why: (context) => lastEventMessage(context, 'power-return-stuck') ?? 'The watchdog keeps trying.',
@@ -143,7 +143,9 @@ export const upsConditions: Record<PowerAlertName, Condition> = {
   },
   PowerHostNotBack: {
     isTouched: outagesChanged,
-    judge: outageHostCheck(({ toldLate, step }) => (toldLate === true && step === 'starting' ? 'holds' : 'over')),
+    judge: outageHostCheck(({ lateReported, step }) =>
+      lateReported === true && step === 'starting' ? 'holds' : 'over',
+    ),
     summary: (_context, host) => `${host} has not come back after the power failure`,
     why: (context, host) =>
       lastEventMessage(context, 'power-node-not-back', host) ?? 'Every start method was tried. Start the host by hand.',

@@ -38,19 +38,19 @@ export function disarmObservationFixture(more: Partial<DisarmObservation> = {}):
 }
 
 export function disarmRowFixture(more: Partial<DisarmRow> = {}): DisarmRow {
-  const forGood = more.forGood ?? false
+  const forGood = more.permanent ?? false
   return {
     cluster: 'home',
     node: 'pve1',
     goal: 'disarmed',
-    forGood,
+    permanent: forGood,
     mode: 'freeze',
     by: 'cli:anna',
     madeAt: NOW,
     ...(forGood ? {} : { forMs: 7_200_000, rearmAt: later(NOW, 7_200_000) }),
     acceptsQuorumLoss: false,
-    haAsked: false,
-    muxTouched: false,
+    mustRearmHa: false,
+    muxModified: false,
     since: NOW,
     note: '',
     ...more,

@@ -68,7 +68,7 @@ describe('the forecast of a power failure', () => {
       { name: 'secondaries', afterMs: 5 * 60_000, shedTags: [], hosts: ['pve2'] },
       { name: 'last', afterMs: 60 * 60_000, shedTags: [], hosts: ['pve1'] },
     ]
-    const found = forecast({ world: { ...haTwo, haWay: 'ignore', batteryS: 9_000 }, ups: { stages } })
+    const found = forecast({ world: { ...haTwo, haMethod: 'ignore', batteryS: 9_000 }, ups: { stages } })
     expect(minute(found, 'power-ha-letting-go')).toBe(5)
     expect(minute(found, 'power-ha-quiet')).toBe(16)
     expect(minute(found, 'power-node-shutting-down', 'pve2')).toBeGreaterThanOrEqual(16)
@@ -142,7 +142,7 @@ describe('the forecast of a power failure', () => {
     ])
     expect(codes(quiet).indexOf('power-ha-quiet')).toBeLessThan(codes(quiet).indexOf('power-node-shutting-down'))
     expect(codes(quiet)).toContain('power-ha-armed')
-    const armed = forecast({ world: { ...haTwo, haWay: 'none' } })
+    const armed = forecast({ world: { ...haTwo, haMethod: 'none' } })
     expect(armed.clusters).toMatchObject([{ ha: 'none', why: 'Sys.Console is missing' }])
     expect(codes(armed)).toContain('power-stage-deferred')
   })

@@ -110,7 +110,7 @@ function isShutdownComplete(run: ForecastRun, outage: PowerOutage | undefined): 
   if (outage === undefined) return false
   const going = Object.values(outage.hosts).filter(({ stage }) => stage >= 0)
   if (going.length === 0) return outage.stages.every(({ begunAt }) => begunAt !== undefined)
-  return going.every((host) => isShutdownOver(host) || !isOnFailedUps(run, host.fed.units)) && !going.every(isIdle)
+  return going.every((host) => isShutdownOver(host) || !isOnFailedUps(run, host.hostPlan.units)) && !going.every(isIdle)
 }
 
 /** Reports whether any of the UPSes is on battery. Hosts on other UPSes stay up. */

@@ -16,14 +16,14 @@ describe('risks of the power failure plan', () => {
   })
 
   it('an HA that stays armed is a risk only if a stage costs quorum', () => {
-    const [risk] = of({ world: { ...haTwo, haWay: 'none' } })
+    const [risk] = of({ world: { ...haTwo, haMethod: 'none' } })
     expect(risk).toMatchObject({ code: 'ha-stays-armed', subject: 'main', grave: true })
     expect(risk?.sentence).toBe(
       'Cluster main would lose quorum without pve2 in stage secondaries (1 of 2 required votes), and HA cannot be disarmed: Sys.Console is missing. That stage will be delayed until the last one, so all nodes will shut down together.',
     )
-    expect(codes({ world: { ...haTwo, haWay: 'none', qdevice: true } })).toEqual([])
+    expect(codes({ world: { ...haTwo, haMethod: 'none', qdevice: true } })).toEqual([])
     const all = [{ name: 'all', afterMs: 60_000, shedTags: [], hosts: ['pve1', 'pve2'] }]
-    expect(codes({ world: { ...haTwo, haWay: 'none' }, ups: { stages: all } })).toEqual([])
+    expect(codes({ world: { ...haTwo, haMethod: 'none' }, ups: { stages: all } })).toEqual([])
   })
 
   it('a missing API privilege is reported as a risk', () => {

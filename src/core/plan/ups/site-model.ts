@@ -258,9 +258,9 @@ export class SiteModel {
    * Simulates disarming or arming HA. If the services are only set to `ignored`, the LRMs keep their watchdogs for
    * another ten minutes.
    */
-  #setHa({ do: what, cluster, way }: Extract<PlanAction, { do: 'quiet-ha' | 'arm-ha' }>, nowMs: number): void {
+  #setHa({ do: what, cluster, method }: Extract<PlanAction, { do: 'quiet-ha' | 'arm-ha' }>, nowMs: number): void {
     if (what === 'quiet-ha') {
-      this.#haReleasedAtMs.set(cluster, nowMs + (way === 'ignore' ? LRM_IDLE_MS : 0))
+      this.#haReleasedAtMs.set(cluster, nowMs + (method === 'ignore' ? LRM_IDLE_MS : 0))
       return
     }
     this.#haReleasedAtMs.delete(cluster)

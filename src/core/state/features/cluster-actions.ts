@@ -50,12 +50,12 @@ export type HaReleaseMethod =
    * Disarms HA as a whole, which needs pve-ha-manager 5.1.3. `mode` sets how resources are treated meanwhile, and
    * defaults to `ignore`.
    */
-  | { readonly way: 'disarm'; readonly mode?: 'freeze' | 'ignore' }
+  | { readonly method: 'disarm'; readonly mode?: 'freeze' | 'ignore' }
   /**
    * Sets each service to `ignored`, and later restores its requested state. The LRMs hold their watchdogs for ten more
    * minutes.
    */
-  | { readonly way: 'ignore'; readonly services: readonly HaRequestedState[] }
+  | { readonly method: 'ignore'; readonly services: readonly HaRequestedState[] }
 
 /** An HA resource and its requested state, such as `vm:100` and `started`. */
 export type HaRequestedState = { readonly sid: string; readonly request: string }
@@ -87,7 +87,7 @@ export type ActionResult = {
 export function describeAction(action: ClusterAction & { readonly cluster: string }): string {
   switch (action.do) {
     case 'quiet-ha':
-      return action.way === 'disarm'
+      return action.method === 'disarm'
         ? `disarm HA in cluster ${action.cluster}, so that no node fences itself`
         : `set ${list(action.services.map(({ sid }) => sid))} to ignored in cluster ${action.cluster}, so that HA releases the node watchdogs ten minutes later`
     case 'arm-ha':
@@ -112,12 +112,12 @@ export function describeAction(action: ClusterAction & { readonly cluster: strin
 
 /**
  * The stored record of an action and its retries. The record is part of the state of the feature that sends the action,
- * so it is committed before the action is sent. The field names are part of the released format.
+ * so it is committed before the action is sent.
  */
 export type Attempt = {
   readonly attempts: number
   /** The ID of the action that is in flight, if any. Results of other actions are ignored. */
-  readonly errand?: string
+  readonly actionId?: string
   readonly askedAt?: At
   /** An action that has no result by this time counts as lost. */
   readonly lostAt?: At

@@ -9,7 +9,7 @@ export type DisarmRow = {
   readonly node: string
   readonly goal: 'disarmed' | 'armed'
   /** Whether watchdog-mux is also stopped and masked, so that it stays off after a reboot. */
-  readonly forGood: boolean
+  readonly permanent: boolean
   readonly mode: 'freeze' | 'ignore'
   readonly by: string
   readonly reason?: string
@@ -23,9 +23,9 @@ export type DisarmRow = {
    * Whether this request is responsible for arming HA again, because it has disarmed HA, is about to do so, or shares
    * that responsibility with another request.
    */
-  readonly haAsked: boolean
+  readonly mustRearmHa: boolean
   /** Whether watchdog-mux has been, or is about to be, masked or stopped. */
-  readonly muxTouched: boolean
+  readonly muxModified: boolean
   /** The time at which the current goal (armed or disarmed) was set. */
   readonly since: At
   /** The time at which HA was last asked to arm or disarm for the current goal. */

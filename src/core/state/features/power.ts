@@ -118,16 +118,16 @@ export type PowerOperation = {
   readonly level: number
   readonly outage?: string
   readonly epoch: number
-  readonly claim: { readonly id: string; readonly revision: number }
+  readonly request: { readonly id: string; readonly revision: number }
   /**
    * A hash of the target's outlets when the operation was created, so that a configuration reload cannot redirect the
    * operation to other outlets.
    */
   readonly mappingHash: string
-  readonly legs: readonly OutletProgress[]
+  readonly outlets: readonly OutletProgress[]
   /** Descriptions of the evidence that led to the operation. */
-  readonly basis: readonly string[]
-  readonly barrier: OperationPhase
+  readonly evidence: readonly string[]
+  readonly phase: OperationPhase
   readonly createdAt: At
   readonly holdMs: number
   readonly allOffAt?: At
@@ -153,7 +153,7 @@ export type PowerOperation = {
   readonly overridesProtected?: boolean
   readonly verifiesMapping?: boolean
   /** Whether the target stopped responding after the power cut, as it must if the right outlet is configured. */
-  readonly sawSilence?: boolean
+  readonly stoppedResponding?: boolean
   /**
    * The hosts that were responding when the power cut was decided. If one of them goes down right after the cut, the
    * wrong outlet is configured.
@@ -163,10 +163,10 @@ export type PowerOperation = {
    * The other hosts that have missed one probe since the power cut. They are probed again before they count as
    * affected.
    */
-  readonly othersSilent?: readonly string[]
+  readonly othersUnresponsive?: readonly string[]
   readonly mappingProbes?: number
   readonly turningOnSince?: At
-  readonly onFailedTold?: boolean
+  readonly onFailureReported?: boolean
 }
 
 /** Reports whether a request or an operation is the power cut of a recovery test, which cuts a running host. */
@@ -182,8 +182,8 @@ export type CommandOp = 'identify' | 'read' | 'arm' | 'disarm' | 'off' | 'on'
 /** One command to a device. It is committed before it is sent, so that a restart knows what may have been sent. */
 export type Command = {
   readonly id: string
-  readonly intent: string
-  readonly leg: number
+  readonly operation: string
+  readonly outletIndex: number
   readonly ref: DeviceRef
   readonly op: CommandOp
   readonly attempt: number

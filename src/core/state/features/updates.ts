@@ -191,7 +191,7 @@ export type Placement = {
   /** The guest ID, such as `qemu/100`. */
   readonly guest: string
   readonly name: string
-  readonly way: GuestHandling
+  readonly handling: GuestHandling
   readonly target?: string
   /** A message that says what happens to the guest and why. */
   readonly sentence: string

@@ -12,7 +12,7 @@ export type StoredUpsState = {
   readonly supply: UpsPowerSource
   /** The time at which the power source last changed. */
   readonly since: At
-  readonly heardAt: At
+  readonly lastReplyAt: At
   /**
    * The last time at which the UPS was found on mains power after being on battery or unreachable. Its hosts may have
    * lost power before then.
@@ -82,8 +82,8 @@ export type PowerOutage = {
   /** The progress of each guest, keyed like `main/qemu/100`. */
   readonly guests: Readonly<Record<string, GuestProgress>>
   /** The messages about this power failure, oldest first and at most 200. */
-  readonly story: readonly { readonly at: At; readonly sentence: string }[]
-  readonly toldNotBack?: boolean
+  readonly timeline: readonly { readonly at: At; readonly sentence: string }[]
+  readonly notBackReported?: boolean
 }
 
 export type UpsOutageUsage = {
@@ -119,7 +119,7 @@ export type StageProgress = {
   readonly postponedToMs?: number
   readonly begunAt?: At
   /** The time at which the UPS last reported being on battery, if the stage began while it was not responding. */
-  readonly batteryHeardAt?: At
+  readonly lastOnBatteryAt?: At
   readonly why?: string
   /**
    * The time at which the first node's shutdown was committed. From then on, the stage completes even if mains returns.
@@ -152,7 +152,7 @@ export type HostProgress = {
   readonly host: string
   readonly cluster: string
   readonly node: string
-  readonly fed: UpsHostPolicy
+  readonly hostPlan: UpsHostPolicy
   /** The index of the host's stage, or -1 if it has none and runs until the battery is empty. */
   readonly stage: number
   /**
@@ -164,20 +164,20 @@ export type HostProgress = {
   /** Whether the host is ready for its shutdown command. */
   readonly ready?: boolean
   /** The attempts to shut the host down or start it. */
-  readonly ask: Attempt
+  readonly attempt: Attempt
   readonly shutdownAt?: At
   readonly offAt?: At
   /** The time of the last probe outside the regular rounds. */
   readonly lookedAt?: At
   readonly startBegunAt?: At
   /** The index of the start method that is being tried, and when it began. */
-  readonly way?: number
-  readonly wayAt?: At
+  readonly startMethodIndex?: number
+  readonly startMethodSince?: At
   /** The latest time at which a Wake-on-LAN packet or the outlet may have switched the host on. */
   readonly switchedOnAt?: At
   readonly rounds?: number
   readonly onAt?: At
-  readonly toldLate?: boolean
+  readonly lateReported?: boolean
 }
 
 export type ClusterProgress = {
@@ -187,22 +187,22 @@ export type ClusterProgress = {
    * the plan continues as far as is safe.
    */
   readonly ha: 'armed' | 'quieting' | 'quiet' | 'free' | 'refused' | 'arming' | 'rearmed'
-  readonly haWay?: 'disarm' | 'ignore'
+  readonly haMethod?: 'disarm' | 'ignore'
   readonly haServices: readonly HaRequestedState[]
   readonly haSince?: At
   /** The time since which HA has ignored its services. The LRMs may still hold their watchdogs. */
   readonly haFollowedAt?: At
-  readonly haAsk: Attempt
+  readonly haAttempt: Attempt
   readonly ceph: 'clear' | 'setting' | 'set' | 'clearing'
   /**
    * The Ceph flags that the plan may have set. It is undefined in records from earlier versions, which always set six
    * flags.
    */
   readonly cephFlags?: readonly CephFlag[]
-  readonly cephAsk: Attempt
+  readonly cephAttempt: Attempt
   readonly replicated: readonly string[]
-  readonly replicateAsk: Attempt
-  readonly toldLate?: boolean
+  readonly replicationAttempt: Attempt
+  readonly lateReported?: boolean
 }
 
 export type GuestProgress = {
@@ -219,7 +219,7 @@ export type GuestProgress = {
   readonly ha: boolean
   readonly onboot: boolean
   readonly step: 'to-stop' | 'stopping' | 'stopped' | 'left' | 'to-start' | 'starting' | 'running' | 'given-up'
-  readonly ask: Attempt
+  readonly attempt: Attempt
   /**
    * Set if the guest cannot be shut down or started for now. This is reported and retried, while the other guests
    * continue.

@@ -202,9 +202,9 @@ function removeBlockingGuests(
   reboots: boolean,
 ): Placement[] {
   const { placements } = placeGuests(policy, { ...context, site: model.site }, reboots)
-  const placed = new Set(placements.filter(({ way }) => way !== 'blocked').map(({ guest }) => guest))
+  const placed = new Set(placements.filter(({ handling }) => handling !== 'blocked').map(({ guest }) => guest))
   model.remove(({ guest }) => !placed.has(guest))
-  return placements.filter(({ way }) => way === 'blocked')
+  return placements.filter(({ handling }) => handling === 'blocked')
 }
 
 function describeProof(

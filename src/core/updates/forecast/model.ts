@@ -66,7 +66,7 @@ export class HostModel {
       if (found === undefined || move.step !== (isLeaving ? 'leaving' : 'away')) return []
       const about = { node: found.node, guest, timeoutMs: found.downMs ?? DEFAULT_GUEST_SHUTDOWN_MS }
       if (isLeaving) {
-        if (move.way === 'ha' || (step === 'entering-maintenance' && !found.ha)) return []
+        if (move.handling === 'ha' || (step === 'entering-maintenance' && !found.ha)) return []
         return [target === undefined ? { do: 'stop-guest', ...about } : { do: 'migrate-guest', ...about, target }]
       }
       if (step === 'starting-guests' && (found.ha || found.node !== this.#node)) return []
@@ -129,17 +129,17 @@ export class HostModel {
 
   #setHa(work: ActionOf<'quiet-ha' | 'arm-ha'>): number {
     const isRelease = work.do === 'quiet-ha'
-    const change = work.way === 'disarm' ? { disarmed: isRelease } : { services: isRelease ? [] : work.services }
+    const change = work.method === 'disarm' ? { disarmed: isRelease } : { services: isRelease ? [] : work.services }
     this.#site = { ...this.site, ha: { ...this.site.ha, ...change, holding: [] } }
-    return isRelease && work.way === 'ignore' ? LRM_IDLE_MS : 2 * COMMAND_MS
+    return isRelease && work.method === 'ignore' ? LRM_IDLE_MS : 2 * COMMAND_MS
   }
 
   #setMaintenance(inMaintenance: boolean, moves: readonly GuestMove[]): number {
     const nodes = this.site.nodes.map((each) => (each.node === this.#node ? { ...each, inMaintenance } : each))
     this.#site = { ...this.site, nodes }
     let tookMs = COMMAND_MS
-    for (const { guest, way, target = this.#node } of moves) {
-      if (way === 'ha') tookMs += this.#migrate(guest, inMaintenance ? target : this.#node)
+    for (const { guest, handling, target = this.#node } of moves) {
+      if (handling === 'ha') tookMs += this.#migrate(guest, inMaintenance ? target : this.#node)
     }
     return tookMs
   }

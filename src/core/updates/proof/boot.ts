@@ -57,7 +57,7 @@ export function awaitProofBoot(edit: UpdateRunEditor, observation: UpdateObserva
  */
 function withdrawUnsafeCut(edit: UpdateRunEditor, observation: UpdateObservation, operation: PowerOperation): void {
   const { draft, host } = edit
-  const isSent = operation.legs.some(({ offCommittedAt }) => offCommittedAt !== undefined)
+  const isSent = operation.outlets.some(({ offCommittedAt }) => offCommittedAt !== undefined)
   const seen = hostContextOf(draft.state, observation, host)
   if (!isProofCut(operation) || operation.aborted !== undefined || isSent || !seen.ok) return
   const [hold] = [
@@ -77,7 +77,7 @@ function measureBoot(edit: UpdateRunEditor, observation: UpdateObservation, cut:
   const { host, reboot } = edit.host
   const { times } = edit.proof
   const operation = operationOnTarget(draft.state, host)
-  const sinceOnMs = measuredSince(draft, cut.onAt ?? operation?.legs[0]?.onSentAt)
+  const sinceOnMs = measuredSince(draft, cut.onAt ?? operation?.outlets[0]?.onSentAt)
   const inspected = observation.hosts[host]?.inspected
   if (sinceOnMs === undefined || inspected?.ok !== true || inspected.facts.bootId === reboot?.bootId) return
   if (times.bootMs === undefined) {

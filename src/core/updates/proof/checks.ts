@@ -29,7 +29,7 @@ export function cutBlockers(
   state: State,
   host: HostPolicy,
   context: InspectedHostContext,
-  moves: readonly Pick<HostUpdate['guests'][number], 'guest' | 'way'>[],
+  moves: readonly Pick<HostUpdate['guests'][number], 'guest' | 'handling'>[],
   now: At,
 ): Hold[] {
   const { site, node, facts } = context
@@ -70,7 +70,7 @@ function servedStorages(
   { site, facts }: InspectedHostContext,
   moves: Parameters<typeof cutBlockers>[3],
 ): readonly string[] {
-  const stopping = moves.filter(({ way }) => way !== 'ha' && way !== 'migrate')
+  const stopping = moves.filter(({ handling }) => handling !== 'ha' && handling !== 'migrate')
   const ofGuests = stopping.flatMap(({ guest: id }) => {
     const { name, addresses = [] } = findGuestById(site, id) ?? {}
     return Object.entries(facts.storageServers ?? {})

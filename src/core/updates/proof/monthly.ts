@@ -34,7 +34,9 @@ export function whyUpdateSkipsProof(
   const lasting = cutBlockers(state, host, context, moves, now).filter((hold) => hold.lasting)
   if (lasting[0] !== undefined) return lasting[0].sentence
   // The reboot has started these guests, so the test would have to shut them down a second time.
-  const moved = new Set(moves.flatMap(({ guest, way }) => (way === 'ha' || way === 'migrate' ? [guest] : [])))
+  const moved = new Set(
+    moves.flatMap(({ guest, handling }) => (handling === 'ha' || handling === 'migrate' ? [guest] : [])),
+  )
   const started = guestsOn(context.site, context.node.node).filter(
     ({ guest, onboot, ha }) => onboot && !ha && !moved.has(guest),
   )

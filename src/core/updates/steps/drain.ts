@@ -17,11 +17,11 @@ export function enterMaintenance(edit: UpdateRunEditor, context: HostContext): v
   if (!context.site.ha.inUse || context.node.inMaintenance) return edit.goToStep('draining')
   const leaving = planGuestMoves(edit, context)
   if (leaving === undefined) return
-  const first = leaving.find((move) => move.way !== 'ha' && guestOf(context, move)?.ha && !isLeftToHa(edit, move))
+  const first = leaving.find((move) => move.handling !== 'ha' && guestOf(context, move)?.ha && !isLeftToHa(edit, move))
   if (first !== undefined && !edit.host.maintenance) {
     const failure = evacuateGuest(edit, context, first)
     if (failure === undefined) return
-    if (first.way === 'shut-down') return edit.stop('guest-not-moved', failure)
+    if (first.handling === 'shut-down') return edit.stop('guest-not-moved', failure)
     return edit.note(haChoseTargetNote(first))
   }
   edit.send({ do: 'maintenance', target: context.node.node, enable: true }, { maintenance: true })
@@ -32,7 +32,7 @@ export function enterMaintenance(edit: UpdateRunEditor, context: HostContext): v
  * or undoes any requested migration.
  */
 function isLeftToHa({ host }: UpdateRunEditor, move: GuestMove): boolean {
-  return move.way === 'migrate' && (move.returns > 0 || host.notes.includes(haChoseTargetNote(move)))
+  return move.handling === 'migrate' && (move.returns > 0 || host.notes.includes(haChoseTargetNote(move)))
 }
 
 function haChoseTargetNote({ name }: GuestMove): string {
@@ -43,7 +43,7 @@ function haChoseTargetNote({ name }: GuestMove): string {
 export function drain(edit: UpdateRunEditor, context: HostContext): void {
   const leaving = planGuestMoves(edit, context)
   if (leaving === undefined) return
-  const ofHa = leaving.filter((move) => guestOf(context, move)?.ha && move.way !== 'shut-down')
+  const ofHa = leaving.filter((move) => guestOf(context, move)?.ha && move.handling !== 'shut-down')
   if (ofHa.length > 0) {
     const failures = ofHa.map((move) => lastFailureOf(guestOf(context, move))).find((sentence) => sentence !== '') ?? ''
     const names = list(ofHa.map(({ name }) => name))
@@ -65,7 +65,7 @@ export function lastFailureOf(guest: UpdateGuest | undefined): string {
 /** Reports whether no guest is left that has to leave the host before a reboot. */
 export function isDrained({ host }: UpdateRunEditor, { site, node }: HostContext): boolean {
   if (site.ha.inUse && !node.inMaintenance) return false
-  const goAlong = new Set(host.guests.filter(({ way }) => way === 'with-host').map(({ guest }) => guest))
+  const goAlong = new Set(host.guests.filter(({ handling }) => handling === 'with-host').map(({ guest }) => guest))
   return runningGuestsOnNode(site, node.node).every(({ guest }) => goAlong.has(guest))
 }
 
@@ -94,7 +94,7 @@ function planGuestMoves(edit: UpdateRunEditor, context: HostContext): readonly G
 }
 
 function updatedMoveFor(placement: Placement, known: GuestMove | undefined): GuestMove {
-  const step = placement.way === 'stay' ? 'back' : placement.way === 'with-host' ? 'away' : 'leaving'
+  const step = placement.handling === 'stay' ? 'back' : placement.handling === 'with-host' ? 'away' : 'leaving'
   if (known?.step === step && known.sentence === placement.sentence) return known
   const returns = (known?.returns ?? 0) + (known?.step === 'away' && step === 'leaving' ? 1 : 0)
   return { ...placement, step, returns }
@@ -107,7 +107,7 @@ function haveMigratedGuestsArrived(edit: UpdateRunEditor, context: HostContext):
     const guest = guestOf(context, move)
     const isHere = guest?.node === context.node.node
     if (isHere && guest.running !== false) continue
-    if (guest !== undefined && guest.running !== true && move.way !== 'shut-down') {
+    if (guest !== undefined && guest.running !== true && move.handling !== 'shut-down') {
       const sentence = `${move.name} is not running on ${guest.node} after its migration. Start it.${lastFailureOf(guest)}`
       edit.setGuests(arrived)
       edit.waitBriefly('guest-not-running', sentence)

@@ -95,10 +95,10 @@ function recordReturnedGuests(edit: UpdateRunEditor, context: HostContext): void
   edit.setGuests(returned.map((move) => ({ ...move, step: 'back' })))
 }
 
-function isGuestBack({ node }: HostContext, { way }: GuestMove, guest: UpdateGuest | undefined): boolean {
+function isGuestBack({ node }: HostContext, { handling }: GuestMove, guest: UpdateGuest | undefined): boolean {
   // If the host rebooted while HA was disarmed, the guest started without HA's knowledge, and HA would shut it down
   // again.
-  if (way === 'shut-down' && guest?.isStoppedInHa) return false
+  if (handling === 'shut-down' && guest?.isStoppedInHa) return false
   return guest?.node === node.node && guest.running === true && guest.lock !== 'migrate'
 }
 

@@ -18,7 +18,7 @@ export function releaseWatchdogs(edit: UpdateRunEditor, { site, node }: HostCont
   const { disarmed, services, holding } = site.ha
   if ((disarmed || services.length === 0) && holding.length === 0) return true
   const release = chooseHaReleaseMethod(edit, site.ha)
-  if (!disarmed && (release.way === 'disarm' || services.length > 0)) {
+  if (!disarmed && (release.method === 'disarm' || services.length > 0)) {
     edit.send({ do: 'quiet-ha', ...release }, { haRelease: release })
   } else {
     const sentence = `HA has not released its watchdog on ${list(holding)} yet. With pve-ha-manager older than 5.1.3, this takes ten minutes.`
@@ -35,11 +35,11 @@ function chooseHaReleaseMethod(
   // The Proxmox API client refuses to disarm HA while one node still has an older version, such as after the first
   // host's upgrade.
   const isRefused = run.lastAction?.result?.code === 'not-supported'
-  if (known?.way !== 'ignore' && canDisarm && !isRefused) return { way: 'disarm' }
+  if (known?.method !== 'ignore' && canDisarm && !isRefused) return { method: 'disarm' }
   // A resource that is ignored already is no longer listed, so its requested state has to be kept from the earlier attempt.
-  const before = known?.way === 'ignore' ? known.services : []
+  const before = known?.method === 'ignore' ? known.services : []
   return {
-    way: 'ignore',
+    method: 'ignore',
     services: [...before, ...services.filter(({ sid }) => !before.some((each) => each.sid === sid))],
   }
 }
@@ -51,10 +51,11 @@ function chooseHaReleaseMethod(
 export function rearmHa(edit: UpdateRunEditor): boolean {
   const { haRelease, cluster } = edit.host
   if (haRelease === undefined) return true
-  const others = haRelease.way === 'disarm' ? settingOwnersOf(edit.draft.state, cluster, 'ha-disarmed', 'update') : []
+  const others =
+    haRelease.method === 'disarm' ? settingOwnersOf(edit.draft.state, cluster, 'ha-disarmed', 'update') : []
   const next = decideSettingRelease(others)
-  const { isUndoing: _, ...way } = haRelease
-  const work = { do: 'arm-ha', ...way } as const
+  const { isUndoing: _, ...release } = haRelease
+  const work = { do: 'arm-ha', ...release } as const
   if (next.do === 'leave' || edit.wasActionAccepted(work)) {
     edit.setHost({ haRelease: undefined })
     edit.set({ turn: edit.run.turn + 1 })

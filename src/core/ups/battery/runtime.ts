@@ -36,7 +36,7 @@ export function dischargingUpses(
  */
 function isBatteryStatusReliable(state: State, row: StoredUpsState, now: At): boolean {
   if (state.upsNow[row.unit]?.heard !== undefined) return true
-  if (row.heardAt.bootId !== now.bootId) return false
+  if (row.lastReplyAt.bootId !== now.bootId) return false
   return elapsedMs(roundOf(state).startedAt, now) >= FIRST_READING_WAIT_MS
 }
 
@@ -114,7 +114,7 @@ function remainingBattery(
   const part = outage.units[row.unit]
   const running = part?.since === undefined ? 0 : elapsedMs(part.since, now)
   const heard = state.upsNow[row.unit]?.heard
-  const last = heard ?? { at: row.heardAt, chargePercent: row.chargePercent, runtimeMs: row.runtimeMs }
+  const last = heard ?? { at: row.lastReplyAt, chargePercent: row.chargePercent, runtimeMs: row.runtimeMs }
   const sinceMs = unit !== undefined && hasFreshStatus(state, unit, now) ? 0 : elapsedMs(last.at, now)
   const runtimeMs = last.runtimeMs === undefined ? undefined : Math.max(0, last.runtimeMs - sinceMs)
   return {

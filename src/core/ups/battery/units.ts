@@ -66,7 +66,7 @@ function recordStatus(
     unit: reading.ups,
     supply: supply ?? before?.supply ?? 'unknown',
     since: isSame ? before.since : reading.at,
-    heardAt: supply === undefined ? (before?.heardAt ?? reading.at) : reading.at,
+    lastReplyAt: supply === undefined ? (before?.lastReplyAt ?? reading.at) : reading.at,
     restoredAt: supply === 'mains' && wasInterrupted(draft, before) ? reading.at : before?.restoredAt,
     low: supply === undefined ? before?.supply === 'battery' && (before.low || isLow) : supply === 'battery' && isLow,
     fsd,
@@ -99,7 +99,7 @@ function needsPersisting(row: StoredUpsState, before: StoredUpsState): boolean {
   if (row.supply !== before.supply || row.low !== before.low || row.fsd !== before.fsd) return true
   if (row.tells?.length !== before.tells?.length || row.restoredAt !== before.restoredAt) return true
   const keptMs = row.supply === 'battery' ? PERSIST_ON_BATTERY_MS : PERSIST_ON_MAINS_MS
-  return elapsedMs(before.heardAt, row.heardAt) >= keptMs
+  return elapsedMs(before.lastReplyAt, row.lastReplyAt) >= keptMs
 }
 
 /**
@@ -133,7 +133,7 @@ function reportUpsChanges(
   }
   if (row.supply === 'mains' && status.includes('OL') && before !== undefined && before.supply !== 'mains') {
     const lasted =
-      before.supply === 'battery' ? ` after ${durationText(elapsedMs(before.since, row.heardAt))} on battery` : ''
+      before.supply === 'battery' ? ` after ${durationText(elapsedMs(before.since, row.lastReplyAt))} on battery` : ''
     draft.report('ups-on-mains', `UPS ${unit} is back on mains power${lasted}.`)
   }
   if (row.low && before?.low !== true) {

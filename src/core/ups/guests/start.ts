@@ -45,7 +45,7 @@ function stepGuest(edit: OutageEditor, key: string, isItsTurn: boolean): void {
   const guest = edit.outage.guests[key]
   if (guest === undefined || guest.step === 'running' || guest.step === 'given-up') return
   // A stop command that is still in flight may yet take effect.
-  if (guest.step === 'stopping' && isInFlight(edit.draft, guest.ask)) return
+  if (guest.step === 'stopping' && isInFlight(edit.draft, guest.attempt)) return
   const site = edit.site(guest.cluster)
   const seen = site && indexGuestsById(site.guests).get(guest.guest)
   const since = nodeUpSince(edit, guest)
@@ -92,17 +92,17 @@ function startsByItself(edit: OutageEditor, guest: GuestProgress): boolean {
 }
 
 function requestGuestStart(edit: OutageEditor, key: string, guest: GuestProgress, seen: PowerPlanGuest): void {
-  if (!mayRetry(edit.draft, guest.ask)) return
+  if (!mayRetry(edit.draft, guest.attempt)) return
   // An accepted start is not repeated for a while, even if the guest is not seen running yet.
-  const before = guest.step === 'starting' ? guest.ask : NO_ATTEMPT
+  const before = guest.step === 'starting' ? guest.attempt : NO_ATTEMPT
   const work = { do: 'start-guest', cluster: guest.cluster, node: seen.node, guest: guest.guest } as const
-  edit.setGuest(key, { ...guest, step: 'starting', ask: sendPlanAction(edit.draft, before, work, START_LIMIT_MS) })
+  edit.setGuest(key, { ...guest, step: 'starting', attempt: sendPlanAction(edit.draft, before, work, START_LIMIT_MS) })
 }
 
 function giveUpStartingGuest(edit: OutageEditor, key: string, guest: GuestProgress): void {
   edit.setGuest(key, { ...guest, step: 'given-up' })
   const seen = indexGuestsById(edit.site(guest.cluster)?.guests ?? []).get(guest.guest)
-  const error = (seen && describeStartBlockingLock(guest, seen)) ?? guest.ask.lastError
+  const error = (seen && describeStartBlockingLock(guest, seen)) ?? guest.attempt.lastError
   const why = error === undefined ? '' : `: ${asClause(error)}`
   edit.report(
     'power-guest-not-back',

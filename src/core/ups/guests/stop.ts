@@ -66,7 +66,7 @@ function skipGuestsInUnknownState(edit: OutageEditor, host: HostProgress): void 
 export function shedGuests(edit: OutageEditor, tags: readonly string[]): void {
   const { state, policy, outage, now } = edit
   for (const host of edit.hosts()) {
-    if (host.step !== 'running' || batteryOf(state, policy, outage, host.fed, now) === undefined) continue
+    if (host.step !== 'running' || batteryOf(state, policy, outage, host.hostPlan, now) === undefined) continue
     for (const { cluster, guest } of runningGuestsOfHost(state, host.host)) {
       const key = guestKey({ cluster, guest: guest.guest })
       // HA guests are skipped, because an armed HA would restart them at once.
@@ -96,7 +96,7 @@ function newGuestProgress(
     ha: guest.ha,
     onboot: guest.onboot,
     step: 'to-stop',
-    ask: NO_ATTEMPT,
+    attempt: NO_ATTEMPT,
   }
 }
 
@@ -129,19 +129,19 @@ function stopSingleGuest(edit: OutageEditor, guest: GuestProgress): void {
   const seen = trustedGuestState(edit, guest)
   if (seen !== undefined && seen.node !== guest.node) return trackMigratedGuest(edit, guest, seen)
   if (hasStopped(edit, guest)) return recordGuestStopped(edit, guest)
-  const { stopAskedAt, ask } = guest
+  const { stopAskedAt, attempt } = guest
   if (stopAskedAt !== undefined) {
     const leftMs = guest.downMs + HARD_STOP_MS - elapsedMs(stopAskedAt, edit.now)
     if (leftMs <= 0) return leaveGuestToNode(edit, guest)
     edit.draft.wakeIn(leftMs)
   }
   const locked = seen === undefined ? undefined : describeGuestLock(seen)
-  if (locked !== undefined && ask.errand === undefined) {
+  if (locked !== undefined && attempt.actionId === undefined) {
     edit.setGuest(guestKey(guest), { ...guest, stopAskedAt: stopAskedAt ?? edit.now })
     return recordGuestBlocked(edit, guestKey(guest), locked)
   }
   const force = isTimeToForce(edit, guest)
-  if (!force && !mayRetry(edit.draft, ask)) return
+  if (!force && !mayRetry(edit.draft, attempt)) return
   const timeoutMs = guestShutdownTimeoutMs(edit, guest)
   const work = {
     do: 'stop-guest',
@@ -154,7 +154,7 @@ function stopSingleGuest(edit: OutageEditor, guest: GuestProgress): void {
   edit.setGuest(guestKey(guest), {
     ...guest,
     step: 'stopping',
-    ask: sendPlanAction(edit.draft, ask, work, timeoutMs + HARD_STOP_MS),
+    attempt: sendPlanAction(edit.draft, attempt, work, timeoutMs + HARD_STOP_MS),
     stopAskedAt: stopAskedAt ?? edit.now,
   })
 }
@@ -163,10 +163,10 @@ function stopSingleGuest(edit: OutageEditor, guest: GuestProgress): void {
  * Reports whether to force-stop a guest whose shutdown keeps being refused. This happens once, when its timeout
  * expires.
  */
-function isTimeToForce(edit: OutageEditor, { heldUp, stopAskedAt, downMs, ask }: GuestProgress): boolean {
-  if (heldUp !== 'stop' || stopAskedAt === undefined || ask.errand !== undefined) return false
+function isTimeToForce(edit: OutageEditor, { heldUp, stopAskedAt, downMs, attempt }: GuestProgress): boolean {
+  if (heldUp !== 'stop' || stopAskedAt === undefined || attempt.actionId !== undefined) return false
   const endsAt = later(stopAskedAt, downMs)
-  return edit.draft.hasReached(endsAt) && (ask.askedAt === undefined || elapsedMs(ask.askedAt, endsAt) > 0)
+  return edit.draft.hasReached(endsAt) && (attempt.askedAt === undefined || elapsedMs(attempt.askedAt, endsAt) > 0)
 }
 
 function trustedGuestState(edit: OutageEditor, { cluster, guest }: GuestProgress): PowerPlanGuest | undefined {
@@ -178,7 +178,7 @@ function trustedGuestState(edit: OutageEditor, { cluster, guest }: GuestProgress
 function trackMigratedGuest(edit: OutageEditor, guest: GuestProgress, { node }: PowerPlanGuest): void {
   const host = edit.site(guest.cluster)?.nodes.find((each) => each.node === node)?.host
   const step = guest.shed ? 'to-stop' : 'running'
-  const fresh = { ask: NO_ATTEMPT, stopAskedAt: undefined, heldUp: undefined }
+  const fresh = { attempt: NO_ATTEMPT, stopAskedAt: undefined, heldUp: undefined }
   edit.setGuest(guestKey(guest), { ...guest, ...fresh, node, host, step })
 }
 
@@ -186,19 +186,19 @@ function trackMigratedGuest(edit: OutageEditor, guest: GuestProgress, { node }: 
  * Reports whether the guest was seen stopped after the shutdown request. This check works even if the response to the
  * request was lost.
  */
-function hasStopped(edit: OutageEditor, { cluster, guest, ask, stopAskedAt }: GuestProgress): boolean {
+function hasStopped(edit: OutageEditor, { cluster, guest, attempt, stopAskedAt }: GuestProgress): boolean {
   const site = edit.site(cluster)
-  const from = ask.askedAt ?? stopAskedAt
+  const from = attempt.askedAt ?? stopAskedAt
   if (site === undefined || from === undefined) return false
   const isSince = elapsedMs(from, site.at) > 0
   return isSince && site.guests.find((each) => each.guest === guest)?.running === false
 }
 
 export function recordGuestStopped(edit: OutageEditor, guest: GuestProgress): void {
-  edit.setGuest(guestKey(guest), { ...guest, ask: NO_ATTEMPT, step: 'stopped', stoppedAt: edit.now })
-  const { stopAskedAt, ask } = guest
+  edit.setGuest(guestKey(guest), { ...guest, attempt: NO_ATTEMPT, step: 'stopped', stoppedAt: edit.now })
+  const { stopAskedAt, attempt } = guest
   // Only a shutdown that succeeded at the first attempt is a valid measurement.
-  if (stopAskedAt !== undefined && ask.attempts === 1) {
+  if (stopAskedAt !== undefined && attempt.attempts === 1) {
     recordDuration(edit.draft, guestDurationKey(guest.cluster, guest.guest), elapsedMs(stopAskedAt, edit.now))
   }
   edit.report('power-guest-stopped', `${guestTitle(guest.name, guest.guest)} on ${guest.node} has shut down.`)
@@ -224,14 +224,14 @@ function guestDeadlineMs(edit: OutageEditor, host: HostProgress): number {
   )
 }
 
-function isUrgent({ state, policy, outage, now }: OutageEditor, { fed }: HostProgress): boolean {
-  return urgencyOf(state, policy, outage, fed, now) !== undefined
+function isUrgent({ state, policy, outage, now }: OutageEditor, { hostPlan }: HostProgress): boolean {
+  return urgencyOf(state, policy, outage, hostPlan, now) !== undefined
 }
 
 /** Returns the battery runtime available for guests, which is unlimited if the UPS reports none. */
 function runtimeForGuestsMs(edit: OutageEditor, host: HostProgress): number {
   const { state, policy, outage, now } = edit
-  const runtimeMs = batteryOf(state, policy, outage, host.fed, now)?.runtimeMs
+  const runtimeMs = batteryOf(state, policy, outage, host.hostPlan, now)?.runtimeMs
   if (runtimeMs === undefined) return Number.MAX_SAFE_INTEGER
   return Math.max(0, runtimeMs - (measuredMs(state, nodeDurationKey(host.host)) ?? policy.nodeDownMs))
 }
@@ -245,7 +245,7 @@ function leaveGuestToNode(edit: OutageEditor, guest: GuestProgress): void {
     return edit.report('power-guest-left', sentence)
   }
   const seen = trustedGuestState(edit, guest)
-  const error = (seen === undefined ? undefined : describeGuestLock(seen)) ?? guest.ask.lastError
+  const error = (seen === undefined ? undefined : describeGuestLock(seen)) ?? guest.attempt.lastError
   const why = error === undefined ? '' : `: ${asClause(error)}`
   edit.report(
     'power-guest-left',

@@ -23,15 +23,16 @@ export const OLD_CEPH_FLAGS = ['pause', 'nodown', 'nobackfill', 'norebalance', '
 /** Sets Ceph's `noout` flag before the first Ceph node shuts down. A failure never prevents the shutdown. */
 export function setCephFlag(edit: OutageEditor, name: string): 'wait' | 'go' {
   const cluster = edit.cluster(name)
-  const { ceph, cephAsk } = cluster
+  const { ceph, cephAttempt } = cluster
   const site = edit.site(name)
   if (site?.ceph !== true || ceph === 'set') return 'go'
   if (ceph === 'clear' && site.cephFlags?.includes(NOOUT_FLAG) === true) return 'go'
-  if (ceph === 'setting' && cephAsk.attempts >= MAX_CEPH_FLAG_ATTEMPTS && cephAsk.errand === undefined) return 'go'
-  if (legacyCephFlagsOf(cluster).length > 0 || !mayRetry(edit.draft, cephAsk)) return 'wait'
+  if (ceph === 'setting' && cephAttempt.attempts >= MAX_CEPH_FLAG_ATTEMPTS && cephAttempt.actionId === undefined)
+    return 'go'
+  if (legacyCephFlagsOf(cluster).length > 0 || !mayRetry(edit.draft, cephAttempt)) return 'wait'
   const work = { do: 'ceph-flags', cluster: name, set: true, flags: [NOOUT_FLAG] } as const
-  const ask = sendPlanAction(edit.draft, ceph === 'setting' ? cephAsk : NO_ATTEMPT, work, CEPH_ACTION_TIMEOUT_MS)
-  edit.setCluster(name, { ceph: 'setting', cephFlags: [NOOUT_FLAG], cephAsk: ask })
+  const ask = sendPlanAction(edit.draft, ceph === 'setting' ? cephAttempt : NO_ATTEMPT, work, CEPH_ACTION_TIMEOUT_MS)
+  edit.setCluster(name, { ceph: 'setting', cephFlags: [NOOUT_FLAG], cephAttempt: ask })
   return 'wait'
 }
 
@@ -50,18 +51,18 @@ function legacyCephFlagsOf(cluster: ClusterProgress): readonly CephFlag[] {
  */
 export function clearLegacyCephFlags(edit: OutageEditor): void {
   for (const cluster of Object.values(edit.outage.clusters)) {
-    const { cluster: name, ceph, cephAsk } = cluster
+    const { cluster: name, ceph, cephAttempt } = cluster
     const flags = legacyCephFlagsOf(cluster)
-    if (flags.length === 0 || ceph === 'clearing' || !mayRetry(edit.draft, cephAsk)) continue
+    if (flags.length === 0 || ceph === 'clearing' || !mayRetry(edit.draft, cephAttempt)) continue
     const work = { do: 'ceph-flags', cluster: name, set: false, flags } as const
-    edit.setCluster(name, { cephAsk: sendPlanAction(edit.draft, cephAsk, work, CEPH_ACTION_TIMEOUT_MS) })
+    edit.setCluster(name, { cephAttempt: sendPlanAction(edit.draft, cephAttempt, work, CEPH_ACTION_TIMEOUT_MS) })
   }
 }
 
 /** Records that the last Ceph action has succeeded. */
 export function recordCephFlagsChanged(edit: OutageEditor, name: string): void {
   const cluster = edit.cluster(name)
-  const done = { cephAsk: NO_ATTEMPT }
+  const done = { cephAttempt: NO_ATTEMPT }
   if (cluster.ceph === 'clearing') edit.setCluster(name, { ...done, ceph: 'clear', cephFlags: undefined })
   else if (legacyCephFlagsOf(cluster).length > 0) edit.setCluster(name, { ...done, cephFlags: [NOOUT_FLAG] })
   else edit.setCluster(name, { ...done, ceph: 'set' })
@@ -73,22 +74,22 @@ export function recordCephFlagsChanged(edit: OutageEditor, name: string): void {
  */
 export function clearCephFlags(edit: OutageEditor, name: string, isPatient: boolean): boolean {
   const cluster = edit.cluster(name)
-  const { ceph, cephAsk } = cluster
+  const { ceph, cephAttempt } = cluster
   if (ceph === 'clear') return true
   if (ceph !== 'clearing' && legacyCephFlagsOf(cluster).length === 0) {
     const next = decideSettingRelease(settingOwnersOf(edit.state, name, 'noout', 'ups'))
-    if (next.do === 'leave' && !isInFlight(edit.draft, cephAsk)) {
-      edit.setCluster(name, { ceph: 'clear', cephFlags: undefined, cephAsk: NO_ATTEMPT })
+    if (next.do === 'leave' && !isInFlight(edit.draft, cephAttempt)) {
+      edit.setCluster(name, { ceph: 'clear', cephFlags: undefined, cephAttempt: NO_ATTEMPT })
       return true
     }
     const site = edit.site(name)
     const isHealthy = site?.trusted === true && site.ceph && (site.cephTroubles ?? []).length === 0
     if (next.do !== 'undo' || (isPatient && !isHealthy)) return false
   }
-  if (mayRetry(edit.draft, cephAsk)) {
+  if (mayRetry(edit.draft, cephAttempt)) {
     const work = { do: 'ceph-flags', cluster: name, set: false, flags: cephFlagsToClear(cluster) } as const
-    const ask = sendPlanAction(edit.draft, ceph === 'clearing' ? cephAsk : NO_ATTEMPT, work, CEPH_ACTION_TIMEOUT_MS)
-    edit.setCluster(name, { ceph: 'clearing', cephFlags: cephFlagsToClear(cluster), cephAsk: ask })
+    const ask = sendPlanAction(edit.draft, ceph === 'clearing' ? cephAttempt : NO_ATTEMPT, work, CEPH_ACTION_TIMEOUT_MS)
+    edit.setCluster(name, { ceph: 'clearing', cephFlags: cephFlagsToClear(cluster), cephAttempt: ask })
   }
   return false
 }

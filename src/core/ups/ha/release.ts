@@ -27,32 +27,33 @@ export type HaReleaseState = 'wait' | 'quiet' | 'holding' | 'refused'
 export function releaseHaWatchdogs(edit: OutageEditor, name: string): HaReleaseState {
   const site = edit.site(name)
   if (isHaActiveAgain(edit.cluster(name), site)) {
-    edit.setCluster(name, { ha: 'armed', haSince: edit.now, haAsk: NO_ATTEMPT, haFollowedAt: undefined })
+    edit.setCluster(name, { ha: 'armed', haSince: edit.now, haAttempt: NO_ATTEMPT, haFollowedAt: undefined })
   }
   const cluster = edit.cluster(name)
   if (cluster.ha === 'free' || cluster.ha === 'quiet') return 'quiet'
   if (cluster.ha === 'refused') return 'refused'
   if (cluster.haSince === undefined || cluster.ha === 'rearmed' || cluster.ha === 'arming') {
     // An arm command that is still in flight could take effect after the disarm command.
-    if (isInFlight(edit.draft, cluster.haAsk)) return 'wait'
-    edit.setCluster(name, { ha: 'armed', haSince: edit.now, haAsk: NO_ATTEMPT, haFollowedAt: undefined })
+    if (isInFlight(edit.draft, cluster.haAttempt)) return 'wait'
+    edit.setCluster(name, { ha: 'armed', haSince: edit.now, haAttempt: NO_ATTEMPT, haFollowedAt: undefined })
     return releaseHaWatchdogs(edit, name)
   }
   if (site === undefined) {
     const isAsked = feedsOf(edit.state).peersConfigured.includes(name)
-    if (!isAsked && cluster.haWay === undefined) return recordNothingToRelease(edit, name)
+    if (!isAsked && cluster.haMethod === undefined) return recordNothingToRelease(edit, name)
     return isHaReleaseOverdue(edit, cluster.haSince)
       ? recordReleaseFailed(edit, name, 'the HA status could not be fetched')
       : waitForHaRelease(edit, cluster)
   }
   // A status that shows HA as inactive is trusted only if the plan has not changed HA before. If the plan has just
   // rearmed HA, the status may be outdated, so HA is disarmed again.
-  if (cluster.ha === 'armed' && site.ha.quiet && cluster.haWay === undefined) return recordNothingToRelease(edit, name)
-  if (cluster.ha === 'quieting' && site.ha.quiet && wasReadAfterRequest(cluster.haAsk, site))
+  if (cluster.ha === 'armed' && site.ha.quiet && cluster.haMethod === undefined)
+    return recordNothingToRelease(edit, name)
+  if (cluster.ha === 'quieting' && site.ha.quiet && wasReadAfterRequest(cluster.haAttempt, site))
     return recordHaReleased(edit, name)
   if (cluster.haFollowedAt !== undefined) return awaitLrms(edit, cluster, cluster.haFollowedAt)
   if (isHaReleaseOverdue(edit, cluster.haSince)) {
-    return recordReleaseFailed(edit, name, cluster.haAsk.lastError ?? site.ha.busy ?? 'timed out')
+    return recordReleaseFailed(edit, name, cluster.haAttempt.lastError ?? site.ha.busy ?? 'timed out')
   }
   return requestHaRelease(edit, cluster, site)
 }
@@ -72,7 +73,7 @@ function isHaActiveAgain({ ha, haSince }: ClusterProgress, site: PowerPlanCluste
  */
 function isHaReleaseOverdue(edit: OutageEditor, since: At): boolean {
   const { state, policy, outage, now } = edit
-  const isInHurry = edit.hosts().some(({ fed }) => urgencyOf(state, policy, outage, fed, now) !== undefined)
+  const isInHurry = edit.hosts().some(({ hostPlan }) => urgencyOf(state, policy, outage, hostPlan, now) !== undefined)
   const limitMs = isInHurry ? Math.min(policy.haDeadlineMs, HA_RELEASE_MS) : policy.haDeadlineMs
   return elapsedMs(since, now) >= limitMs
 }
@@ -111,22 +112,22 @@ function requestHaRelease(edit: OutageEditor, cluster: ClusterProgress, site: Po
   const name = cluster.cluster
   if (ha.way === 'none') return recordReleaseFailed(edit, name, ha.why ?? 'no method is available')
   const isBusy = ha.busy !== undefined && cluster.ha === 'armed'
-  if (isBusy || !mayRetry(edit.draft, cluster.haAsk)) return waitForHaRelease(edit, cluster)
+  if (isBusy || !mayRetry(edit.draft, cluster.haAttempt)) return waitForHaRelease(edit, cluster)
   // The HA resources are recorded before they are changed, so that they can be restored.
-  const services = cluster.haWay === undefined ? ha.services : cluster.haServices
+  const services = cluster.haMethod === undefined ? ha.services : cluster.haServices
   // Services that were set to `ignored` must be restored one by one, even if HA has left `freeze` mode since.
-  const way = cluster.haWay === 'ignore' ? 'ignore' : ha.way
+  const way = cluster.haMethod === 'ignore' ? 'ignore' : ha.way
   if (way === 'ignore' && services.length === 0) {
     recordServicesIgnored(edit, name)
     return releaseHaWatchdogs(edit, name)
   }
-  const haAsk = sendPlanAction(
+  const haAttempt = sendPlanAction(
     edit.draft,
-    cluster.haAsk,
-    { do: 'quiet-ha', cluster: name, way, services },
+    cluster.haAttempt,
+    { do: 'quiet-ha', cluster: name, method: way, services },
     HA_ACTION_TIMEOUT_MS,
   )
-  edit.setCluster(name, { ha: 'quieting', haWay: way, haServices: services, haAsk })
+  edit.setCluster(name, { ha: 'quieting', haMethod: way, haServices: services, haAttempt })
   return waitForHaRelease(edit, cluster)
 }
 
@@ -155,7 +156,7 @@ function recordReleaseFailed(edit: OutageEditor, name: string, why: string): 're
 
 /** Records that HA now ignores its services, which is all that HA before pve-ha-manager 5.1.3 supports. */
 export function recordServicesIgnored(edit: OutageEditor, name: string): void {
-  edit.setCluster(name, { ha: 'quieting', haFollowedAt: edit.now, haAsk: { ...NO_ATTEMPT, askedAt: edit.now } })
+  edit.setCluster(name, { ha: 'quieting', haFollowedAt: edit.now, haAttempt: { ...NO_ATTEMPT, askedAt: edit.now } })
   if (edit.site(name)?.ha.disarmed === true) return
   edit.report(
     'power-ha-letting-go',
@@ -164,14 +165,14 @@ export function recordServicesIgnored(edit: OutageEditor, name: string): void {
 }
 
 export function recordHaReleased(edit: OutageEditor, name: string): 'quiet' {
-  edit.setCluster(name, { ha: 'quiet', haSince: edit.now, haAsk: NO_ATTEMPT })
+  edit.setCluster(name, { ha: 'quiet', haSince: edit.now, haAttempt: NO_ATTEMPT })
   edit.report('power-ha-quiet', `HA in cluster ${name} has released the node watchdogs: no node will fence itself.`)
   return 'quiet'
 }
 
 /** Reports whether the plan has disarmed HA and has not yet seen it armed again. */
-export function mustRearmHa({ ha, haWay }: ClusterProgress): boolean {
-  return haWay !== undefined && ha !== 'rearmed' && ha !== 'free'
+export function mustRearmHa({ ha, haMethod }: ClusterProgress): boolean {
+  return haMethod !== undefined && ha !== 'rearmed' && ha !== 'free'
 }
 
 /**
@@ -180,38 +181,43 @@ export function mustRearmHa({ ha, haWay }: ClusterProgress): boolean {
 export function armHa(edit: OutageEditor, name: string): boolean {
   const cluster = edit.cluster(name)
   // Any disarm attempt may have taken effect, regardless of its result.
-  if (!mustRearmHa(cluster) || cluster.haWay === undefined) return true
+  if (!mustRearmHa(cluster) || cluster.haMethod === undefined) return true
   const site = edit.site(name)
   if (site?.trusted !== true) return false
   const next = decideSettingRelease(
-    cluster.haWay === 'disarm' ? settingOwnersOf(edit.state, name, 'ha-disarmed', 'ups') : [],
+    cluster.haMethod === 'disarm' ? settingOwnersOf(edit.state, name, 'ha-disarmed', 'ups') : [],
   )
   if (next.do === 'wait' || isStartingGuestsWhileHaFrozen(edit, cluster, site)) return false
   if (next.do === 'leave') {
-    edit.setCluster(name, { ha: 'rearmed', haAsk: NO_ATTEMPT })
+    edit.setCluster(name, { ha: 'rearmed', haAttempt: NO_ATTEMPT })
     edit.report(
       'power-ha-left',
       `HA in cluster ${name} will stay disarmed for ${next.reason}, and will be armed again afterwards.`,
     )
     return true
   }
-  if (cluster.ha === 'arming' && isHaRestored(cluster, site) && wasReadAfterRequest(cluster.haAsk, site))
+  if (cluster.ha === 'arming' && isHaRestored(cluster, site) && wasReadAfterRequest(cluster.haAttempt, site))
     return recordHaArmed(edit, name)
-  if (!mayRetry(edit.draft, cluster.haAsk)) return false
-  const before = cluster.ha === 'arming' ? cluster.haAsk : NO_ATTEMPT
-  const { haWay: way, haServices: services } = cluster
-  const haAsk = sendPlanAction(edit.draft, before, { do: 'arm-ha', cluster: name, way, services }, HA_ACTION_TIMEOUT_MS)
-  edit.setCluster(name, { ha: 'arming', haAsk })
+  if (!mayRetry(edit.draft, cluster.haAttempt)) return false
+  const before = cluster.ha === 'arming' ? cluster.haAttempt : NO_ATTEMPT
+  const { haMethod, haServices: services } = cluster
+  const haAttempt = sendPlanAction(
+    edit.draft,
+    before,
+    { do: 'arm-ha', cluster: name, method: haMethod, services },
+    HA_ACTION_TIMEOUT_MS,
+  )
+  edit.setCluster(name, { ha: 'arming', haAttempt })
   return false
 }
 
 /** HA starts no guests in `freeze` mode, so its guests stay `ignored` until the plan has started them itself. */
 function isStartingGuestsWhileHaFrozen(
   { outage }: OutageEditor,
-  { cluster, ha, haWay }: ClusterProgress,
+  { cluster, ha, haMethod }: ClusterProgress,
   site: PowerPlanCluster,
 ): boolean {
-  if (haWay !== 'ignore' || ha === 'arming' || site.ha.disarmed !== true) return false
+  if (haMethod !== 'ignore' || ha === 'arming' || site.ha.disarmed !== true) return false
   return Object.values(outage.guests).some(
     (guest) => guest.cluster === cluster && guest.step !== 'running' && guest.step !== 'given-up',
   )
@@ -221,13 +227,13 @@ function isStartingGuestsWhileHaFrozen(
  * Reports whether HA's settings are restored. The node watchdogs are not checked, because an HA local resource manager
  * (LRM) may hold its watchdog regardless of which services HA manages.
  */
-function isHaRestored({ haWay, haServices }: ClusterProgress, { ha }: PowerPlanCluster): boolean {
-  if (haWay === 'disarm') return ha.disarmed !== true
+function isHaRestored({ haMethod, haServices }: ClusterProgress, { ha }: PowerPlanCluster): boolean {
+  if (haMethod === 'disarm') return ha.disarmed !== true
   return haServices.every(({ sid }) => ha.services.some((each) => each.sid === sid))
 }
 
 export function recordHaArmed(edit: OutageEditor, name: string): true {
-  edit.setCluster(name, { ha: 'rearmed', haAsk: NO_ATTEMPT, haFollowedAt: undefined })
+  edit.setCluster(name, { ha: 'rearmed', haAttempt: NO_ATTEMPT, haFollowedAt: undefined })
   edit.report('power-ha-armed', `HA in cluster ${name} is armed again.`)
   return true
 }

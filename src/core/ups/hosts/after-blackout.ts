@@ -22,7 +22,7 @@ export type ShutdownValidity = 'applies' | 'booted' | 'unsure'
  */
 export function shutdownValidityOf(edit: OutageEditor, host: HostProgress, decidedAt: At): ShutdownValidity {
   const { state, policy, outage, now } = edit
-  if (mayShutDown(state, policy, outage, host.fed, now))
+  if (mayShutDown(state, policy, outage, host.hostPlan, now))
     return isBatteryStatusOutdated(edit, host) ? 'unsure' : 'applies'
   const boot = bootTimeOf(state, host.host)
   // If the host's uptime is unknown, a reboot can be ruled out only if the watchdog has been running since it decided
@@ -70,7 +70,7 @@ export function lastBatteryReportAt(edit: OutageEditor, host: HostProgress): At 
   if (isBatteryReported(edit, host)) return undefined
   return upsStatesOfHost(edit, host)
     .filter(({ supply, fsd }) => supply === 'battery' || fsd === 'ordered')
-    .map(({ unit, heardAt }) => edit.state.upsNow[unit]?.heard?.at ?? heardAt)
+    .map(({ unit, lastReplyAt }) => edit.state.upsNow[unit]?.heard?.at ?? lastReplyAt)
     .toSorted((one, other) => elapsedMs(one, edit.now) - elapsedMs(other, edit.now))[0]
 }
 
@@ -92,6 +92,6 @@ function isAfter(at: At, stored: At): boolean {
   return elapsedMs(stored, at) > 0 || (stored.bootId !== at.bootId && at.monoMs > -BOOT_TIME_TOLERANCE_MS)
 }
 
-function upsStatesOfHost({ state }: OutageEditor, { fed }: HostProgress): readonly StoredUpsState[] {
-  return fed.units.flatMap((unit) => state.upsUnits[unit] ?? [])
+function upsStatesOfHost({ state }: OutageEditor, { hostPlan }: HostProgress): readonly StoredUpsState[] {
+  return hostPlan.units.flatMap((unit) => state.upsUnits[unit] ?? [])
 }

@@ -43,7 +43,7 @@ export function restartHosts(edit: OutageEditor): void {
   for (const rank of ranks) {
     const own = edit.hosts().filter(({ stage }) => stage === rank)
     // Hosts with fewer start attempts go first, because a host that was already tried may just be booting slowly.
-    own.sort((a, b) => a.ask.attempts - b.ask.attempts)
+    own.sort((a, b) => a.attempt.attempts - b.attempt.attempts)
     for (const { host } of own) stepHost(edit, host)
     const waited = edit
       .hosts()
@@ -56,8 +56,12 @@ export function restartHosts(edit: OutageEditor): void {
  * Reports whether to stop waiting for a host, because every start method has timed out or it has delayed the others for
  * too long.
  */
-export function hasStartTimedOut(edit: OutageEditor, { startBegunAt, host, fed, way, rounds }: HostProgress): boolean {
-  if (startBegunAt !== undefined && ((rounds ?? 0) > 0 || fed.startBy[way ?? 0] === undefined)) return true
+export function hasStartTimedOut(
+  edit: OutageEditor,
+  { startBegunAt, host, hostPlan, startMethodIndex, rounds }: HostProgress,
+): boolean {
+  if (startBegunAt !== undefined && ((rounds ?? 0) > 0 || hostPlan.startBy[startMethodIndex ?? 0] === undefined))
+    return true
   const from = startBegunAt ?? edit.outage.returningAt ?? edit.now
   const leftMs = edit.policy.firmwareWaitMs + 2 * bootTimeoutMs(edit, host) - elapsedMs(from, edit.now)
   if (leftMs > 0) edit.draft.wakeIn(leftMs)
@@ -80,15 +84,15 @@ function stepHost(edit: OutageEditor, name: string): void {
 function beginHostStart(edit: OutageEditor, host: HostProgress): void {
   // The firmware or a person has already started the host.
   if (host.step !== 'on' && isAlive(edit, host)) return recordHostBackOnline(edit, host)
-  if (!mayStart(edit, host.fed)) return
+  if (!mayStart(edit, host.hostPlan)) return
   edit.setHost(host.host, {
     step: 'starting',
     since: edit.now,
     startBegunAt: host.startBegunAt ?? edit.now,
-    way: 0,
-    wayAt: edit.now,
+    startMethodIndex: 0,
+    startMethodSince: edit.now,
     rounds: 0,
-    ask: NO_ATTEMPT,
+    attempt: NO_ATTEMPT,
   })
   edit.report('power-node-starting', `Starting ${host.host}.`, { host: host.host, severity: 'info' })
   const begun = edit.outage.hosts[host.host]
@@ -116,20 +120,20 @@ function continueHostStart(edit: OutageEditor, host: HostProgress): void {
   if (isAlive(edit, host)) return recordHostBackOnline(edit, host)
   probeHostNow(edit, host.host)
   const current = edit.outage.hosts[host.host] ?? host
-  const ways = current.fed.startBy
-  const way = ways[current.way ?? 0]
+  const ways = current.hostPlan.startBy
+  const way = ways[current.startMethodIndex ?? 0]
   if (way === undefined) return backOffAfterFailedStart(edit, current)
-  const wayAt = current.wayAt ?? edit.now
+  const startMethodSince = current.startMethodSince ?? edit.now
   const limitMs = startMethodTimeoutMs(edit, current, way)
-  const leftMs = limitMs - elapsedMs(wayAt, edit.now)
+  const leftMs = limitMs - elapsedMs(startMethodSince, edit.now)
   if (leftMs <= 0) {
     // A Wake-on-LAN action that is in flight finishes first.
-    if (!isInFlight(edit.draft, current.ask)) tryNextStartMethod(edit, current)
+    if (!isInFlight(edit.draft, current.attempt)) tryNextStartMethod(edit, current)
     return
   }
   edit.draft.wakeIn(leftMs)
   if (way === 'wake') wakeHost(edit, current)
-  else if (way === 'outlet') powerCycleToStart(edit, current, wayAt)
+  else if (way === 'outlet') powerCycleToStart(edit, current, startMethodSince)
 }
 
 function startMethodTimeoutMs(
@@ -150,7 +154,7 @@ function startMethodTimeoutMs(
 function firmwareStartTimeoutMs(edit: OutageEditor, host: HostProgress): number {
   if (hadUninterruptedPower(edit, host)) return 0
   const { firmwareWaitMs, bootPatienceMs } = edit.policy
-  const next = host.fed.startBy[(host.way ?? 0) + 1]
+  const next = host.hostPlan.startBy[(host.startMethodIndex ?? 0) + 1]
   const isSeenOff = next !== 'outlet' || host.offAt === undefined || drawsOnlyStandby(edit.state, host.host, edit.now)
   if (next !== undefined && isSeenOff) return firmwareWaitMs
   const learned = measuredMs(edit.state, bootDurationKey(host.host))
@@ -171,63 +175,75 @@ function isAlive(edit: OutageEditor, host: HostProgress): boolean {
 
 function recordHostBackOnline(edit: OutageEditor, host: HostProgress): void {
   endPlanCycleRequests(edit, host.host)
-  const way = host.fed.startBy[host.way ?? 0]
-  if (host.wayAt !== undefined && (way === 'wake' || way === 'outlet')) {
-    recordDuration(edit.draft, bootDurationKey(host.host), elapsedMs(host.wayAt, edit.now))
+  const way = host.hostPlan.startBy[host.startMethodIndex ?? 0]
+  if (host.startMethodSince !== undefined && (way === 'wake' || way === 'outlet')) {
+    recordDuration(edit.draft, bootDurationKey(host.host), elapsedMs(host.startMethodSince, edit.now))
   }
-  edit.setHost(host.host, { step: 'on', since: edit.now, onAt: edit.now, ask: NO_ATTEMPT })
+  edit.setHost(host.host, { step: 'on', since: edit.now, onAt: edit.now, attempt: NO_ATTEMPT })
   edit.report('power-node-back', `${host.host} is back online.`, { host: host.host })
 }
 
 function tryNextStartMethod(edit: OutageEditor, host: HostProgress): void {
   endPlanCycleRequests(edit, host.host)
-  edit.setHost(host.host, { way: (host.way ?? 0) + 1, wayAt: edit.now, ask: NO_ATTEMPT })
+  edit.setHost(host.host, {
+    startMethodIndex: (host.startMethodIndex ?? 0) + 1,
+    startMethodSince: edit.now,
+    attempt: NO_ATTEMPT,
+  })
   edit.draft.wakeIn(0)
 }
 
 /** Reports that all start methods have failed, and retries them after a backoff, indefinitely. */
 function backOffAfterFailedStart(edit: OutageEditor, host: HostProgress): void {
   const rounds = host.rounds ?? 0
-  if (host.toldLate !== true) {
-    edit.setHost(host.host, { toldLate: true })
+  if (host.lateReported !== true) {
+    edit.setHost(host.host, { lateReported: true })
     const took = host.startBegunAt === undefined ? '' : ` after ${durationText(elapsedMs(host.startBegunAt, edit.now))}`
-    const ways = host.fed.startBy.length === 0 ? 'no start method is configured' : 'all start methods have been tried'
-    const why = host.ask.lastError === undefined ? '' : ` (${asClause(host.ask.lastError)})`
+    const ways =
+      host.hostPlan.startBy.length === 0 ? 'no start method is configured' : 'all start methods have been tried'
+    const why = host.attempt.lastError === undefined ? '' : ` (${asClause(host.attempt.lastError)})`
     edit.report('power-node-not-back', `${host.host} has not come back${took}: ${ways}${why}. Start it manually.`, {
       host: host.host,
     })
   }
   const waitMs = Math.min(MAX_PAUSE_MS, 60_000 * 2 ** Math.min(rounds, 5))
-  const leftMs = waitMs - elapsedMs(host.wayAt ?? edit.now, edit.now)
-  if (leftMs > 0 || host.fed.startBy.length === 0) return edit.draft.wakeIn(Math.max(60_000, leftMs))
-  edit.setHost(host.host, { way: 0, wayAt: edit.now, rounds: rounds + 1, ask: NO_ATTEMPT })
+  const leftMs = waitMs - elapsedMs(host.startMethodSince ?? edit.now, edit.now)
+  if (leftMs > 0 || host.hostPlan.startBy.length === 0) return edit.draft.wakeIn(Math.max(60_000, leftMs))
+  edit.setHost(host.host, { startMethodIndex: 0, startMethodSince: edit.now, rounds: rounds + 1, attempt: NO_ATTEMPT })
   edit.draft.wakeIn(0)
 }
 
 function wakeHost(edit: OutageEditor, host: HostProgress): void {
-  if (host.ask.attempts >= WAKE_TRIES || !mayRetry(edit.draft, host.ask)) return
+  if (host.attempt.attempts >= WAKE_TRIES || !mayRetry(edit.draft, host.attempt)) return
   const waitMs = msUntilHostMayStart(edit, host)
   if (waitMs > 0) return mayHaveBeenWoken(edit, host) ? edit.draft.wakeIn(waitMs) : waitForTurn(edit, host, waitMs)
-  const { cluster, node, fed } = host
+  const { cluster, node, hostPlan } = host
   const work = {
     do: 'wake',
     cluster,
     node,
     host: host.host,
-    mac: fed.mac,
+    mac: hostPlan.mac,
   } as const
-  const ask = sendPlanAction(edit.draft, host.ask, work, WAKE_LIMIT_MS)
+  const ask = sendPlanAction(edit.draft, host.attempt, work, WAKE_LIMIT_MS)
   edit.draft.wakeIn(WAKE_RETRY_MS)
-  edit.setHost(host.host, { ask, ...(mayHaveBeenWoken(edit, host) ? {} : { wayAt: edit.now }) })
+  edit.setHost(host.host, { attempt: ask, ...(mayHaveBeenWoken(edit, host) ? {} : { startMethodSince: edit.now }) })
 }
 
 /**
  * Reports whether a Wake-on-LAN packet may have started the host. If there is no further start method, a host that is
  * still in standby gets a second packet.
  */
-function mayHaveBeenWoken({ state, now }: OutageEditor, { host, ask, fed, way }: HostProgress): boolean {
-  if (ask.attempts === 0) return false
-  return ask.attempts > 1 || fed.startBy[(way ?? 0) + 1] !== undefined || !drawsOnlyStandby(state, host, now)
+function mayHaveBeenWoken(
+  { state, now }: OutageEditor,
+  { host, attempt, hostPlan, startMethodIndex }: HostProgress,
+): boolean {
+  if (attempt.attempts === 0) return false
+  return (
+    attempt.attempts > 1 ||
+    hostPlan.startBy[(startMethodIndex ?? 0) + 1] !== undefined ||
+    !drawsOnlyStandby(state, host, now)
+  )
 }
 
 /**
@@ -235,13 +251,13 @@ function mayHaveBeenWoken({ state, now }: OutageEditor, { host, ask, fed, way }:
  * interrupted. This happens once per attempt and one host at a time. A cycle that was cancelled before cutting power is
  * requested again.
  */
-function powerCycleToStart(edit: OutageEditor, host: HostProgress, wayAt: At): void {
+function powerCycleToStart(edit: OutageEditor, host: HostProgress, startMethodSince: At): void {
   const { state, now, policy } = edit
   recordPowerOnTime(edit, host)
   const own = hostPolicy(state, host.host)
   const cycled = state.hosts[host.host]?.bootGraceUntil
-  const wasCycled = cycled !== undefined && elapsedMs(wayAt, cycled) > (own?.bootGraceMs ?? 0)
-  if (wasCycled || planCycleRequests(edit, host.host).length > 0 || !mayRetry(edit.draft, host.ask)) return
+  const wasCycled = cycled !== undefined && elapsedMs(startMethodSince, cycled) > (own?.bootGraceMs ?? 0)
+  if (wasCycled || planCycleRequests(edit, host.host).length > 0 || !mayRetry(edit.draft, host.attempt)) return
   const waitMs = Math.max(msUntilOutletMayCycle(edit, host, own), msUntilHostMayStart(edit, host))
   if (waitMs > 0) return waitForTurn(edit, host, waitMs)
   // A host that is down but was never verified off is hung, so its power draw does not matter.
@@ -258,8 +274,8 @@ function powerCycleToStart(edit: OutageEditor, host: HostProgress, wayAt: At): v
     holdMs: policy.outletHoldMs,
   })
   edit.setHost(host.host, {
-    ask: { attempts: host.ask.attempts + 1, nextAt: later(now, CYCLE_RETRY_MS) },
-    wayAt: now,
+    attempt: { attempts: host.attempt.attempts + 1, nextAt: later(now, CYCLE_RETRY_MS) },
+    startMethodSince: now,
     switchedOnAt: now,
   })
 }
@@ -273,16 +289,16 @@ function recordPowerOnTime(edit: OutageEditor, { host, switchedOnAt }: HostProgr
 
 /** Returns the time until the host may be switched on. The UPS is rechecked, because mains may have failed again. */
 function msUntilHostMayStart(edit: OutageEditor, host: HostProgress): number {
-  return mayStart(edit, host.fed) ? msUntilUpsesHaveCapacity(edit, host) : RECHECK_MS
+  return mayStart(edit, host.hostPlan) ? msUntilUpsesHaveCapacity(edit, host) : RECHECK_MS
 }
 
 /**
  * Restarts a host's boot timeout while it waits for its turn. The write is rate-limited, because many hosts may be
  * waiting.
  */
-function waitForTurn(edit: OutageEditor, { host, wayAt }: HostProgress, waitMs: number): void {
-  const isNoted = wayAt !== undefined && elapsedMs(wayAt, edit.now) < WRITE_INTERVAL_MS
-  if (!isNoted) edit.setHost(host, { wayAt: edit.now })
+function waitForTurn(edit: OutageEditor, { host, startMethodSince }: HostProgress, waitMs: number): void {
+  const isNoted = startMethodSince !== undefined && elapsedMs(startMethodSince, edit.now) < WRITE_INTERVAL_MS
+  if (!isNoted) edit.setHost(host, { startMethodSince: edit.now })
   edit.draft.wakeIn(waitMs)
 }
 
@@ -291,7 +307,7 @@ function hostPolicy(state: State, host: string): HostPolicy | undefined {
 }
 
 function planCycleRequests({ state }: OutageEditor, host: string): readonly PowerRequest[] {
-  return Object.values(state.claims).filter(
+  return Object.values(state.requests).filter(
     ({ target, purpose, goal }) => target === host && purpose === 'ups' && goal === 'cycle',
   )
 }

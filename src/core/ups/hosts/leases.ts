@@ -16,7 +16,7 @@ export function renewLeases(edit: OutageEditor): void {
     const lease = leases.find(({ target }) => target === host.host)
     const isWanted = outage.phase === 'on-battery' || !isIdle(host)
     if (!isWanted) {
-      if (lease !== undefined) draft.put('claims', lease.id, undefined)
+      if (lease !== undefined) draft.put('requests', lease.id, undefined)
       continue
     }
     const reason = 'a power failure is in progress'
@@ -25,9 +25,9 @@ export function renewLeases(edit: OutageEditor): void {
 }
 
 export function endLeases(draft: Draft): void {
-  for (const { id } of leasesOf(draft.state)) draft.put('claims', id, undefined)
+  for (const { id } of leasesOf(draft.state)) draft.put('requests', id, undefined)
 }
 
 export function leasesOf(state: State): readonly PowerRequest[] {
-  return Object.values(state.claims).filter(({ purpose, goal }) => purpose === 'ups' && goal === 'hands-off')
+  return Object.values(state.requests).filter(({ purpose, goal }) => purpose === 'ups' && goal === 'hands-off')
 }

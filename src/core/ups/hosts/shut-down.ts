@@ -60,10 +60,10 @@ function cancelShutdown(edit: OutageEditor, host: HostProgress): void {
 }
 
 function currentShutdownValidity(edit: OutageEditor, host: HostProgress): ShutdownValidity {
-  const { begunAt, batteryHeardAt } = edit.outage.stages[host.stage] ?? {}
+  const { begunAt, lastOnBatteryAt } = edit.outage.stages[host.stage] ?? {}
   // The host may already have been booting when its stage began, so the time of the last on-battery report is used.
   // That does not apply to a host that has accepted the shutdown command, because it is shutting down anyway.
-  const decidedAt = host.ask.taken === true ? begunAt : (batteryHeardAt ?? begunAt)
+  const decidedAt = host.attempt.taken === true ? begunAt : (lastOnBatteryAt ?? begunAt)
   return shutdownValidityOf(edit, host, decidedAt ?? host.since)
 }
 
@@ -84,7 +84,7 @@ function isShutdownSuspendedByBlackout(edit: OutageEditor, host: HostProgress): 
 
 /** Leaves a rebooted host running. Its guests that did not start with it are still started when mains is stable. */
 function recordHostRebooted(edit: OutageEditor, host: HostProgress): void {
-  edit.setHost(host.host, { step: 'running', since: edit.now, onAt: edit.now, ready: undefined, ask: NO_ATTEMPT })
+  edit.setHost(host.host, { step: 'running', since: edit.now, onAt: edit.now, ready: undefined, attempt: NO_ATTEMPT })
   const sentence = `${host.host} has rebooted since its shutdown stage began and is no longer on battery, so it will be left running.`
   edit.report('power-node-back', sentence, { host: host.host })
 }
@@ -115,7 +115,7 @@ function isWaitingForClusterStatus(edit: OutageEditor, host: HostProgress): bool
   const { cluster, since } = host
   // The list of configured clusters is not available right after a start. But if the plan has already sent an HA action
   // to a cluster, that cluster must be configured.
-  const isAsked = feedsOf(edit.state).peersConfigured.includes(cluster) || edit.cluster(cluster).haWay !== undefined
+  const isAsked = feedsOf(edit.state).peersConfigured.includes(cluster) || edit.cluster(cluster).haMethod !== undefined
   if (edit.site(cluster) !== undefined || !isAsked) return false
   const waitedMs = Math.min(elapsedMs(since, edit.now), elapsedMs(roundOf(edit.state).startedAt, edit.now))
   const leftMs = isOutOfTime(edit, host) ? 0 : CLUSTER_STATUS_WAIT_MS - waitedMs
@@ -186,7 +186,7 @@ function stopGuestsThenHost(edit: OutageEditor, host: HostProgress): void {
     since: edit.now,
     shutdownAt: edit.now,
     ready: undefined,
-    ask: NO_ATTEMPT,
+    attempt: NO_ATTEMPT,
   })
   edit.report('power-node-shutting-down', `${host.host} is shutting down${describeGuestOutcome(edit, host)}.`, {
     host: host.host,
@@ -257,8 +257,8 @@ function isHostsTurnToShutDown(edit: OutageEditor, host: HostProgress): boolean 
 
 function isOutOfTime(edit: OutageEditor, host: HostProgress): boolean {
   const { state, policy, outage, now } = edit
-  if (urgencyOf(state, policy, outage, host.fed, now) === undefined) return false
-  const runtimeMs = batteryOf(state, policy, outage, host.fed, now)?.runtimeMs
+  if (urgencyOf(state, policy, outage, host.hostPlan, now) === undefined) return false
+  const runtimeMs = batteryOf(state, policy, outage, host.hostPlan, now)?.runtimeMs
   return runtimeMs !== undefined && runtimeMs < (measuredMs(state, nodeDurationKey(host.host)) ?? policy.nodeDownMs)
 }
 
@@ -293,7 +293,7 @@ function waitForHostOff(edit: OutageEditor, host: HostProgress): void {
 }
 
 function recordHostOff(edit: OutageEditor, host: HostProgress): void {
-  edit.setHost(host.host, { step: 'off', since: edit.now, offAt: edit.now, ask: NO_ATTEMPT })
+  edit.setHost(host.host, { step: 'off', since: edit.now, offAt: edit.now, attempt: NO_ATTEMPT })
   const from = host.shutdownAt
   const tookMs = from === undefined ? undefined : elapsedMs(from, edit.now)
   if (tookMs !== undefined && host.step === 'shutting-down')
@@ -304,8 +304,8 @@ function recordHostOff(edit: OutageEditor, host: HostProgress): void {
 
 function recordShutdownOverdue(edit: OutageEditor, host: HostProgress, from: At): void {
   edit.setHost(host.host, { step: 'not-off', since: edit.now })
-  const why = host.ask.lastError === undefined ? '' : ` The command failed: ${asClause(host.ask.lastError)}.`
-  const way = host.fed.shutdownBy.length === 0 ? ' No shutdown method is configured for it.' : why
+  const why = host.attempt.lastError === undefined ? '' : ` The command failed: ${asClause(host.attempt.lastError)}.`
+  const way = host.hostPlan.shutdownBy.length === 0 ? ' No shutdown method is configured for it.' : why
   edit.report(
     'power-node-not-off',
     `${host.host} has still not powered off ${durationText(elapsedMs(from, edit.now))} after the shutdown command. The power failure plan will continue, and the command will be retried while the battery lasts.${way}`,
@@ -318,19 +318,19 @@ function recordShutdownOverdue(edit: OutageEditor, host: HostProgress, from: At)
  * shut down again.
  */
 function sendShutdownCommand(edit: OutageEditor, host: HostProgress): void {
-  const { ask, fed } = host
-  const ways = fed.shutdownBy
-  if (ways.length === 0 || !mayRetry(edit.draft, ask)) return
+  const { attempt, hostPlan } = host
+  const ways = hostPlan.shutdownBy
+  if (ways.length === 0 || !mayRetry(edit.draft, attempt)) return
   if (currentShutdownValidity(edit, host) !== 'applies' || mayBeBooting(edit, host)) return
-  const isAgain = ask.taken === true || ask.attempts > 0
-  if (isAgain && !isShutdownWarranted(edit, host) && (ask.taken === true || !isSameBoot(host, edit.now))) return
-  const by = ways[Math.floor(ask.attempts / TRIES_PER_METHOD) % ways.length] ?? 'api'
+  const isAgain = attempt.taken === true || attempt.attempts > 0
+  if (isAgain && !isShutdownWarranted(edit, host) && (attempt.taken === true || !isSameBoot(host, edit.now))) return
+  const by = ways[Math.floor(attempt.attempts / TRIES_PER_METHOD) % ways.length] ?? 'api'
   const work = { do: 'shutdown-node', cluster: host.cluster, node: host.node, host: host.host, by } as const
-  edit.setHost(host.host, { ask: sendPlanAction(edit.draft, ask, work, SHUTDOWN_LIMIT_MS) })
+  edit.setHost(host.host, { attempt: sendPlanAction(edit.draft, attempt, work, SHUTDOWN_LIMIT_MS) })
 }
 
 function isShutdownWarranted({ state, policy, outage, now }: OutageEditor, host: HostProgress): boolean {
-  return mayShutDown(state, policy, outage, host.fed, now)
+  return mayShutDown(state, policy, outage, host.hostPlan, now)
 }
 
 function isSameBoot({ shutdownAt }: HostProgress, now: At): boolean {
@@ -341,7 +341,7 @@ function isSameBoot({ shutdownAt }: HostProgress, now: At): boolean {
 function shutDownAgainIfRestarted(edit: OutageEditor, host: HostProgress): void {
   const { offAt } = host
   const { state, policy, outage, now } = edit
-  if (offAt === undefined || batteryOf(state, policy, outage, host.fed, now) === undefined) return
+  if (offAt === undefined || batteryOf(state, policy, outage, host.hostPlan, now) === undefined) return
   // If the UPS is not responding and a host boots, mains power has probably returned.
   if (!isBatteryReported(edit, host)) return
   const life = lastLifeAt(edit.state, host.host)

@@ -38,7 +38,7 @@ const EMPTY_PERCENT = 5
  * be the one that starts the host.
  */
 export function msUntilUpsesHaveCapacity(edit: OutageEditor, host: HostProgress): number {
-  return Math.max(0, ...host.fed.units.map((unit) => msUntilUpsHasCapacity(edit, host, unit)))
+  return Math.max(0, ...host.hostPlan.units.map((unit) => msUntilUpsHasCapacity(edit, host, unit)))
 }
 
 function msUntilUpsHasCapacity(edit: OutageEditor, host: HostProgress, unit: string): number {
@@ -46,9 +46,9 @@ function msUntilUpsHasCapacity(edit: OutageEditor, host: HostProgress, unit: str
   const others = started.filter((one) => one.host !== host.host)
   const load = loadPercentOf(edit.state, edit.policy, unit, edit.now)
   // A power cycle starts the host only after the outlet's off time has passed.
-  const pauseMs = host.fed.startBy[host.way ?? 0] === 'outlet' ? edit.policy.outletHoldMs : 0
+  const pauseMs = host.hostPlan.startBy[host.startMethodIndex ?? 0] === 'outlet' ? edit.policy.outletHoldMs : 0
   const apartMs = Math.max(...others.map((one) => remainingGapMs(edit, one, load))) - pauseMs
-  const waitMs = apartMs + host.ask.attempts * DELAY_PER_ATTEMPT_MS
+  const waitMs = apartMs + host.attempt.attempts * DELAY_PER_ATTEMPT_MS
   if (waitMs > 0) return waitMs
   if (load === undefined) return 0
   // The UPS powered all of these hosts before the failure, so a host may always start if no other host is booting.
@@ -66,7 +66,7 @@ type UpsHostStarts = { readonly fed: number; readonly started: readonly HostProg
 const hostStartsByUps = memoized((hosts: PowerOutage['hosts']): ReadonlyMap<string, UpsHostStarts> => {
   const found = new Map<string, { fed: number; started: HostProgress[]; up?: HostProgress }>()
   for (const host of Object.values(hosts)) {
-    for (const unit of host.fed.units) {
+    for (const unit of host.hostPlan.units) {
       const starts = found.get(unit) ?? { fed: 0, started: [] }
       found.set(unit, starts)
       starts.fed += 1
@@ -108,19 +108,19 @@ function switchedOnAt({ state, now }: OutageEditor, one: HostProgress): At | und
   if (poweredAt !== undefined) return poweredAt
   if (!hasStartAttempt(one)) return one.switchedOnAt
   if (cycle !== undefined) return now
-  return one.ask.errand === undefined ? one.switchedOnAt : wokenAt(one, now)
+  return one.attempt.actionId === undefined ? one.switchedOnAt : wokenAt(one, now)
 }
 
-function hasStartAttempt({ step, ask }: HostProgress): boolean {
-  return step === 'starting' && ask.attempts > 0
+function hasStartAttempt({ step, attempt }: HostProgress): boolean {
+  return step === 'starting' && attempt.attempts > 0
 }
 
-export function powerCycleOfHost({ intents: operations }: State, host: string): PowerOperation | undefined {
+export function powerCycleOfHost({ operations }: State, host: string): PowerOperation | undefined {
   return powerCyclesByHost(operations).get(host)
 }
 
 const powerCyclesByHost = cachedPerCollection(
-  (operations: State['intents']): ReadonlyMap<string, PowerOperation> =>
+  (operations: State['operations']): ReadonlyMap<string, PowerOperation> =>
     new Map(
       Object.values(operations).flatMap((operation) =>
         operation.kind === 'cycle' ? [[operation.target, operation]] : [],
@@ -129,17 +129,17 @@ const powerCyclesByHost = cachedPerCollection(
 )
 
 /** Returns when a cycle last turned an outlet on, or undefined if it has not yet. */
-export function lastPowerOnSentAt({ legs }: PowerOperation): At | undefined {
-  return legs.map(({ onSentAt }) => onSentAt).findLast((at) => at !== undefined)
+export function lastPowerOnSentAt({ outlets }: PowerOperation): At | undefined {
+  return outlets.map(({ onSentAt }) => onSentAt).findLast((at) => at !== undefined)
 }
 
 /**
  * Returns when the last Wake-on-LAN packet was sent. The watchdog sends its own packets at once, but a node may send
  * one at any time before it confirms the request.
  */
-export function wokenAt({ fed, ask }: HostProgress, now: At): At {
-  const { askedAt = now } = ask
-  return fed.mac !== undefined || elapsedMs(askedAt, now) <= PROMPT_RESPONSE_MS ? askedAt : now
+export function wokenAt({ hostPlan, attempt }: HostProgress, now: At): At {
+  const { askedAt = now } = attempt
+  return hostPlan.mac !== undefined || elapsedMs(askedAt, now) <= PROMPT_RESPONSE_MS ? askedAt : now
 }
 
 /**
@@ -154,11 +154,11 @@ export function msUntilOutletMayCycle(
 ): number {
   const isOff = host.offAt !== undefined
   const refs = policy?.levels.flat() ?? []
-  const cycles = Object.values(state.intents).filter(({ kind }) => kind === 'cycle')
+  const cycles = Object.values(state.operations).filter(({ kind }) => kind === 'cycle')
   const isBusy = cycles.some((operation) => !isOff || !allowsConcurrentStart(operation, refs))
-  const isPlanned = Object.values(state.claims).some(
+  const isPlanned = Object.values(state.requests).some(
     ({ id, purpose, goal }) =>
-      purpose === 'ups' && goal === 'cycle' && !cycles.some(({ claim: request }) => request.id === id),
+      purpose === 'ups' && goal === 'cycle' && !cycles.some(({ request }) => request.id === id),
   )
   const ended = metaOf(state).lastCycleEndedAt
   const spacingMs = isOff || ended === undefined ? 0 : state.policy.cycleSpacingMs - elapsedMs(ended, now)
@@ -166,7 +166,7 @@ export function msUntilOutletMayCycle(
 }
 
 /** Reports whether the host has had power ever since its shutdown, in which case its firmware will not start it. */
-export function hadUninterruptedPower({ state, outage }: OutageEditor, { offAt, fed }: HostProgress): boolean {
+export function hadUninterruptedPower({ state, outage }: OutageEditor, { offAt, hostPlan }: HostProgress): boolean {
   const isKept = (name: string): boolean => {
     const part = outage.units[name]
     const row = state.upsUnits[name]
@@ -175,5 +175,5 @@ export function hadUninterruptedPower({ state, outage }: OutageEditor, { offAt, 
       ? row.supply === 'mains'
       : !part.unseen && (part.lowestChargePercent ?? 100) > EMPTY_PERCENT
   }
-  return offAt !== undefined && fed.units.length > 0 && fed.units.every(isKept)
+  return offAt !== undefined && hostPlan.units.length > 0 && hostPlan.units.every(isKept)
 }

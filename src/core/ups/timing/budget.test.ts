@@ -8,8 +8,8 @@ import type { UpsPolicy } from '../../state/ups-policy.ts'
 import { batteryBudgetOf, shutdownEstimateOf } from './budget.ts'
 import { nodeDurationKey, recordDuration } from './learned.ts'
 
-const needMs = (batteryS: number, haWay: 'disarm' | 'ignore', more: Partial<NightOptions> = {}) => {
-  const { state, policy } = night({ world: { ...haTwo, batteryS, haWay }, ...more })
+const needMs = (batteryS: number, haMethod: 'disarm' | 'ignore', more: Partial<NightOptions> = {}) => {
+  const { state, policy } = night({ world: { ...haTwo, batteryS, haMethod }, ...more })
   return batteryBudgetOf(state, policy.ups as UpsPolicy, 'rack')?.needMs ?? 0
 }
 

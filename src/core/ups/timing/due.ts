@@ -30,8 +30,8 @@ export type StageDueInput = {
 export function stageDueReason(question: StageDueInput, index: number): DueReason | undefined {
   const { outage, host, policy, state, now } = question
   const stage = outage.stages[index]
-  const battery = batteryOf(state, policy, outage, host.fed, now)
-  const hurry = urgencyOf(state, policy, outage, host.fed, now)
+  const battery = batteryOf(state, policy, outage, host.hostPlan, now)
+  const hurry = urgencyOf(state, policy, outage, host.hostPlan, now)
   if (hurry !== undefined) return hurry
   if (stage === undefined || battery === undefined) return undefined
   return dueByTrigger(stage, battery) ?? dueByBudget(question, index, battery)
@@ -83,7 +83,7 @@ function dueInMs(question: StageDueInput, index: number): number | undefined {
   if (stageDueReason(question, index) !== undefined) return 0
   const { outage, host, policy, state, now } = question
   const stage = outage.stages[index]
-  const battery = batteryOf(state, policy, outage, host.fed, now)
+  const battery = batteryOf(state, policy, outage, host.hostPlan, now)
   if (stage === undefined || battery === undefined) return undefined
   const byTimeMs = (stageTriggerMs(stage) ?? Number.POSITIVE_INFINITY) - battery.onBatteryMs
   return Math.min(byTimeMs, dueByBatteryInMs(question, index, battery))
@@ -113,10 +113,10 @@ function dueByBatteryInMs(question: StageDueInput, index: number, { chargePercen
  */
 export function spareRuntimeMs(question: StageDueInput, index: number): number {
   const { outage, host, policy, state, now } = question
-  const battery = batteryOf(state, policy, outage, host.fed, now)
+  const battery = batteryOf(state, policy, outage, host.hostPlan, now)
   if (battery?.runtimeMs === undefined) return 0
   const { runtimeMs, chargePercent } = battery
-  const lowMs = host.fed.units.map((unit) => {
+  const lowMs = host.hostPlan.units.map((unit) => {
     const { lowRuntimeMs = 0, lowChargePercent = 0 } = state.upsNow[unit]?.heard ?? {}
     return Math.max(lowRuntimeMs, chargePercent ? (runtimeMs * lowChargePercent) / chargePercent : 0)
   })
@@ -144,7 +144,9 @@ export function upcomingStages(state: State, outage: PowerOutage, now: At): read
       sheds ? host.stage < 0 || host.stage >= index : host.stage === index && host.step === 'running',
     )
     // Hosts with the same cluster and the same UPSes reach a stage at the same time, so only one of them is evaluated.
-    const kinds = new Map(hosts.map((host) => [`${host.cluster} ${host.fed.onBatteryWhen} ${host.fed.units}`, host]))
+    const kinds = new Map(
+      hosts.map((host) => [`${host.cluster} ${host.hostPlan.onBatteryWhen} ${host.hostPlan.units}`, host]),
+    )
     const due = [...kinds.values()].flatMap((host) => {
       const question = { state, policy, outage, host, now }
       const inMs = dueInMs(question, index)
@@ -159,8 +161,8 @@ export function upcomingStages(state: State, outage: PowerOutage, now: At): read
 /** Reports whether the remaining shutdown leaves no battery runtime to spare. */
 export function isOutOfBudget(question: StageDueInput, index: number): boolean {
   const { state, policy, outage, host, now } = question
-  if (urgencyOf(state, policy, outage, host.fed, now) !== undefined) return true
-  const runtimeMs = batteryOf(state, policy, outage, host.fed, now)?.runtimeMs
+  if (urgencyOf(state, policy, outage, host.hostPlan, now) !== undefined) return true
+  const runtimeMs = batteryOf(state, policy, outage, host.hostPlan, now)?.runtimeMs
   return runtimeMs !== undefined && runtimeMs <= remainingShutdownMs(question, index) + policy.marginMs
 }
 
@@ -181,12 +183,12 @@ function remainingShutdownMs({ state, policy, outage, host }: StageDueInput, ind
   for (let at = index; at < outage.stages.length; at += 1) {
     const needs = Object.values(outage.hosts)
       .filter((each) => each.stage === at && each.step !== 'off' && sharesUps(each, host))
-      .map(({ fed }) => shutdownEstimateOf(state, policy, fed))
+      .map(({ hostPlan }) => shutdownEstimateOf(state, policy, hostPlan))
     needMs += stageDurationMs(needs)
   }
   return needMs
 }
 
 function sharesUps(a: HostProgress, b: HostProgress): boolean {
-  return a.fed.units.some((unit) => b.fed.units.includes(unit))
+  return a.hostPlan.units.some((unit) => b.hostPlan.units.includes(unit))
 }

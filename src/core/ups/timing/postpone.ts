@@ -97,9 +97,9 @@ function refusalIfStageInProgress({ stages, dryRun }: PowerOutage): CodedFailure
  */
 function whyBatteryForbidsDelay(ahead: readonly UpcomingStage[], isNew: boolean): CodedFailure | undefined {
   for (const { state, policy, outage, host, now } of ahead.flatMap(({ questions }) => questions)) {
-    const hurry = urgencyOf(state, policy, outage, host.fed, now)
+    const hurry = urgencyOf(state, policy, outage, host.hostPlan, now)
     if (hurry !== undefined) return failure(hurry.because, `There is no time to wait: ${hurry.sentence}.`)
-    for (const row of dischargingUpses(state, policy, host.fed, now)) {
+    for (const row of dischargingUpses(state, policy, host.hostPlan, now)) {
       const unit = upsPolicyOf(policy, row.unit)
       const known = state.upsNow[row.unit]
       const isLost = isNew || known?.told.some((trouble) => trouble === 'silent' || trouble === 'off') === true
@@ -130,7 +130,7 @@ function maxDelayMs(ahead: readonly UpcomingStage[]): number {
 }
 
 function timeOnBatteryMs({ state, policy, outage, host, now }: StageDueInput): number {
-  return batteryOf(state, policy, outage, host.fed, now)?.onBatteryMs ?? 0
+  return batteryOf(state, policy, outage, host.hostPlan, now)?.onBatteryMs ?? 0
 }
 
 /** Describes a postponement. The text serves as both the preview of a request and its response. */

@@ -322,11 +322,11 @@ const MAINTENANCE: PowerRequest = {
 }
 
 test('planned work is calm, and notifies as a failure when it overruns', async () => {
-  state = healthySiteState({ claims: { 'claim-1': MAINTENANCE } })
+  state = healthySiteState({ requests: { 'claim-1': MAINTENANCE } })
   setVerdict('pve2', 'down')
   const bench = await start()
   await bench.take(CYCLE)
-  state = { ...state, claims: {} }
+  state = { ...state, requests: {} }
   await bench.take(DOWN)
   expect(bench.channel('mail').taken).toMatchObject([
     { title: 'pve2 is in maintenance', severity: 'info', planned: true },
@@ -335,7 +335,7 @@ test('planned work is calm, and notifies as a failure when it overruns', async (
 })
 
 test('a failed step of planned work is not calm', async () => {
-  state = healthySiteState({ claims: { 'claim-1': MAINTENANCE } })
+  state = healthySiteState({ requests: { 'claim-1': MAINTENANCE } })
   const bench = await start()
   await bench.take(CYCLE)
   await bench.take({ ...own('ProxmoxPowerCycleFailed', 'A step failed', { host: 'pve2' }), status: 'notice' })

@@ -54,7 +54,7 @@ export class HaCluster implements WritableCluster {
   }
 
   async act(action: ClusterAction): Promise<ApiOutcome<undefined>> {
-    if (!('way' in action) || action.way !== 'disarm') return NOT_SUPPORTED
+    if (!('method' in action) || action.method !== 'disarm') return NOT_SUPPORTED
     return action.do === 'arm-ha' ? this.#arm() : this.#disarm(action.mode ?? 'ignore')
   }
 
