@@ -71,7 +71,7 @@ describe.concurrent('fping', () => {
     const { site, path, fping } = await byIcmp(context, 2_500)
     const daemon = site.start({ env: { PATH: path } })
     expect((await daemon.reports('probe-broken')).sentence).toMatch(
-      /icmp is not working: neither fping nor ping is installed/,
+      /icmp probe is not working: neither fping nor ping is installed/,
     )
     await site.lab.act({ kind: 'hang', host: 'pve1' })
     const status = await daemon.sees(({ round }) => round.number > 3, 'more rounds')
@@ -99,7 +99,7 @@ describe.concurrent('fping', () => {
       const pids = join(site.directory, 'pids')
       program(fping, `echo $$ >> "${pids}"\n${lines}`)
       const daemon = site.start({ env: { PATH: path } })
-      expect((await daemon.reports('probe-broken')).sentence).toMatch(/icmp is not working/)
+      expect((await daemon.reports('probe-broken')).sentence).toMatch(/icmp probe is not working/)
       await site.lab.act({ kind: 'hang', host: 'pve1' })
       await daemon.sees(({ round }) => round.number > 5, 'more rounds')
       expect(site.lab.state().switchings).toEqual([])

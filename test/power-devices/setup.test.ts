@@ -97,7 +97,7 @@ test.for([
   [[], 'which switch powers which host'],
   [['--host', 'a=127.0.0.2@switch.typo'], 'no free outlet switch.typo'],
   [['--driver', 'sheli'], 'one of kasa, '],
-  [['--driver', 'fence'], 'configured manually'],
+  [['--driver', 'fence'], 'configured by hand'],
   [['--set', 'hunter2'], 'KEY=VALUE'],
   [['--set', 'timeout=[1'], 'KEY=VALUE'],
   [['--set', 'token=hunter2'], 'secrets cannot be written inline'],

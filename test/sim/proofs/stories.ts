@@ -400,7 +400,7 @@ const monthlyStories: ProofStories = {
     const night = open({ ...MONTHLY, ...CEPH })
       .proved(100, 'pve1', 'pve2')
       .proved(80, 'pve3')
-    expect(night.plan().hosts.map(({ warnings }) => /power of \w+ is cut/.test(warnings.join()))).toEqual([
+    expect(night.plan().hosts.map(({ warnings }) => /power-cycled once to test/.test(warnings.join()))).toEqual([
       true,
       true,
       false,
@@ -432,7 +432,7 @@ const monthlyStories: ProofStories = {
       .order('run')
       .finishes()
     expect(night.run.hosts.map(({ proof }) => proof)).toEqual([undefined, undefined, undefined])
-    for (const why of [/pve1 was not tested. Its outlet has never/, /watchdog runs in a guest/, /boot starts gpu/])
+    for (const why of [/pve1 was not tested. Its outlet has never/, /watchdog runs in a guest/, /starts gpu at boot/])
       expect(night.run.ended?.sentence).toMatch(why)
   },
 
