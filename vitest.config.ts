@@ -2,7 +2,7 @@ import { readFileSync } from 'node:fs'
 import { fileURLToPath } from 'node:url'
 import { defineConfig } from 'vitest/config'
 import { BaseSequencer, type TestSpecification } from 'vitest/node'
-import { matches, SUITE_VARIABLE, testFiles } from './scripts/test/suites.ts'
+import { listTestFiles, matchesAnyGlob, SUITE_VARIABLE } from './scripts/test/suites.ts'
 import { capFlags, TEST_HEAP_MIB } from './test/limits/heap-cap.ts'
 import { CAPPED } from './test/limits/rows.ts'
 
@@ -20,14 +20,14 @@ const COMPUTING = [
  * files share a process, so that each module is loaded once.
  */
 function needsOwnProcess(file: string): boolean {
-  if (file.startsWith('test/') && (file.endsWith('mutants.test.ts') || !matches(file, COMPUTING))) return true
+  if (file.startsWith('test/') && (file.endsWith('mutants.test.ts') || !matchesAnyGlob(file, COMPUTING))) return true
   return /\bvi\.(?!fn|waitFor)|process\.env\.\w+ =|process\.(?:on|once|emit)\(/.test(
     readFileSync(new URL(file, import.meta.url), 'utf8'),
   )
 }
 
 function projectName(file: string): string {
-  const kind = CAPPED.includes(file) ? 'capped' : matches(file, COMPUTING) ? 'computing' : 'waiting'
+  const kind = CAPPED.includes(file) ? 'capped' : matchesAnyGlob(file, COMPUTING) ? 'computing' : 'waiting'
   return needsOwnProcess(file) ? `${kind} alone` : kind
 }
 
@@ -72,6 +72,6 @@ export default defineConfig({
     expect: { poll: { timeout: 240_000, interval: 50 } },
     coverage: { provider: 'v8', include: ['src/**'] },
     sequence: { sequencer: LongestFirst },
-    projects: [...Map.groupBy(testFiles(process.env[SUITE_VARIABLE]), projectName)].map(project),
+    projects: [...Map.groupBy(listTestFiles(process.env[SUITE_VARIABLE]), projectName)].map(project),
   },
 })

@@ -21,41 +21,41 @@ const MAX_P99_RATIO = 3
 export const benchAlertAcks: BenchModule = async () => {
   const sink = await ChannelServer.open(new WebhookEmulator())
   const daemon = await AlertDaemon.start(`${sink.url}/hook`)
-  const bare = spawn(process.execPath, [fileURLToPath(new URL('./hook-without-write.ts', import.meta.url))], {
+  const baselineServer = spawn(process.execPath, [fileURLToPath(new URL('./hook-without-write.ts', import.meta.url))], {
     stdio: ['pipe', 'pipe', 'inherit'],
   })
   try {
-    const [line] = (await once(bare.stdout, 'data')) as [Buffer]
+    const [line] = (await once(baselineServer.stdout, 'data')) as [Buffer]
     const path = '/hooks/alertmanager'
     const ours = { host: '127.0.0.1', port: PORT, path, token: TOKEN }
     const peer = { host: '127.0.0.1', port: Number(line.toString()), path }
-    let number = 0
-    const round = async () => {
-      const from = number
-      number += POSTS_PER_ROUND
-      const measured = await postAll(ours, (index) => alertmanagerPayload(from + index), POSTS_PER_ROUND, CLIENTS)
+    let postCount = 0
+    const runRound = async () => {
+      const from = postCount
+      postCount += POSTS_PER_ROUND
+      const daemonStats = await postAll(ours, (index) => alertmanagerPayload(from + index), POSTS_PER_ROUND, CLIENTS)
       // The acknowledged alerts are processed first, so that the next round starts with an empty inbox.
       while ((await daemon.get<{ inbox: number }>('/api/v1/alerting')).inbox > 0)
-        await new Promise((go) => setTimeout(go, 50))
-      return { ours: measured, peer: await postAll(peer, alertmanagerPayload, POSTS_PER_ROUND, CLIENTS) }
+        await new Promise((resolve) => setTimeout(resolve, 50))
+      return { ours: daemonStats, peer: await postAll(peer, alertmanagerPayload, POSTS_PER_ROUND, CLIENTS) }
     }
-    await round()
+    await runRound()
     const rounds: { ours: AckStats; peer: AckStats }[] = []
-    for (let index = 0; index < ROUNDS; index += 1) rounds.push(await round())
-    const refused = rounds.reduce((sum, each) => sum + each.ours.refused, 0)
-    if (refused > 0) throw new Error(`${refused} posts were not acknowledged`)
-    return resultRows(rounds)
+    for (let index = 0; index < ROUNDS; index += 1) rounds.push(await runRound())
+    const refusedCount = rounds.reduce((sum, round) => sum + round.ours.refused, 0)
+    if (refusedCount > 0) throw new Error(`${refusedCount} posts were not acknowledged`)
+    return buildResultRows(rounds)
   } finally {
-    bare.stdin.end()
+    baselineServer.stdin.end()
     await daemon.stop()
     await sink.stop()
   }
 }
 
-function resultRows(rounds: readonly { readonly ours: AckStats; readonly peer: AckStats }[]) {
-  const medians = (figure: keyof AckStats) => ({
-    ours: median(rounds.map(({ ours }) => ours[figure])),
-    peer: median(rounds.map(({ peer }) => peer[figure])),
+function buildResultRows(rounds: readonly { readonly ours: AckStats; readonly peer: AckStats }[]) {
+  const medians = (statistic: keyof AckStats) => ({
+    ours: median(rounds.map(({ ours }) => ours[statistic])),
+    peer: median(rounds.map(({ peer }) => peer[statistic])),
   })
   const name = `durable acks over HTTP, ${CLIENTS} clients (peer: the same without a write)`
   return [

@@ -33,24 +33,28 @@ export const benchAlertDelivery: BenchModule = async () => {
       name: 'theirs',
       post: (alerts) => post(`${alertmanager.url}/api/v2/alerts`, alerts),
     }
-    const hook = `http://127.0.0.1:${PORT}/hooks/alertmanager`
-    const ours: AlertReceiver = { name: 'ours', post: (alerts) => post(hook, toWebhookPayload(alerts)) }
-    const alone = {
+    const hookUrl = `http://127.0.0.1:${PORT}/hooks/alertmanager`
+    const ours: AlertReceiver = { name: 'ours', post: (alerts) => post(hookUrl, toWebhookPayload(alerts)) }
+    const sequentialLatencies = {
       ours: await measureSequentialLatency(ours, sink),
       theirs: await measureSequentialLatency(theirs, sink),
     }
-    const all = { ours: await measureBurstMs(ours, sink), theirs: await measureBurstMs(theirs, sink) }
+    const burstMs = { ours: await measureBurstMs(ours, sink), theirs: await measureBurstMs(theirs, sink) }
     return [
       latencyRow(
         `p50 from POST to the sink, one alert after another (peer: Alertmanager)`,
-        percentile(alone.ours, 0.5),
-        percentile(alone.theirs, 0.5),
+        percentile(sequentialLatencies.ours, 0.5),
+        percentile(sequentialLatencies.theirs, 0.5),
       ),
-      latencyRow(`p99 of the same`, percentile(alone.ours, 0.99), percentile(alone.theirs, 0.99)),
+      latencyRow(
+        `p99 of the same`,
+        percentile(sequentialLatencies.ours, 0.99),
+        percentile(sequentialLatencies.theirs, 0.99),
+      ),
       latencyRow(
         `${BURST_ALERTS.toLocaleString('en')} alerts at once, in groups of ten, until the sink has them all`,
-        all.ours,
-        all.theirs,
+        burstMs.ours,
+        burstMs.theirs,
       ),
     ]
   } finally {
@@ -60,26 +64,26 @@ export const benchAlertDelivery: BenchModule = async () => {
   }
 }
 
-async function measureSequentialLatency(way: AlertReceiver, sink: Sink): Promise<number[]> {
-  const waits: number[] = []
+async function measureSequentialLatency(receiver: AlertReceiver, sink: Sink): Promise<number[]> {
+  const latencies: number[] = []
   for (let index = 0; index < SEQUENTIAL_ALERTS; index += 1) {
-    const id = `${way.name}-alone-${index}`
-    const begun = performance.now()
-    await way.post([makeAlert(id, id)])
+    const id = `${receiver.name}-alone-${index}`
+    const startMs = performance.now()
+    await receiver.post([makeAlert(id, id)])
     await sink.has(id)
-    waits.push(sink.arrivedAt(id) - begun)
+    latencies.push(sink.arrivedAt(id) - startMs)
   }
-  return waits.sort((a, b) => a - b)
+  return latencies.sort((a, b) => a - b)
 }
 
-async function measureBurstMs(way: AlertReceiver, sink: Sink): Promise<number> {
-  const ids = Array.from({ length: BURST_ALERTS }, (_, index) => `${way.name}-all-${index}`)
-  const begun = performance.now()
+async function measureBurstMs(receiver: AlertReceiver, sink: Sink): Promise<number> {
+  const ids = Array.from({ length: BURST_ALERTS }, (_, index) => `${receiver.name}-all-${index}`)
+  const startMs = performance.now()
   for (let index = 0; index < ids.length; index += 10) {
-    await way.post(ids.slice(index, index + 10).map((id) => makeAlert(id, `${way.name}-group-${index}`)))
+    await receiver.post(ids.slice(index, index + 10).map((id) => makeAlert(id, `${receiver.name}-group-${index}`)))
   }
   for (const id of ids) await sink.has(id)
-  return Math.max(...ids.map((id) => sink.arrivedAt(id))) - begun
+  return Math.max(...ids.map((id) => sink.arrivedAt(id))) - startMs
 }
 
 function makeAlert(id: string, group: string): object {
@@ -96,20 +100,20 @@ function toWebhookPayload(alerts: readonly object[]): object {
 
 async function post(url: string, body: object): Promise<void> {
   const headers = { 'content-type': 'application/json', authorization: `Bearer ${TOKEN}` }
-  const answer = await fetch(url, { method: 'POST', headers, body: JSON.stringify(body) })
-  if (!answer.ok) throw new Error(`${url} answered ${answer.status}: ${await answer.text()}`)
-  await answer.arrayBuffer()
+  const response = await fetch(url, { method: 'POST', headers, body: JSON.stringify(body) })
+  if (!response.ok) throw new Error(`${url} answered ${response.status}: ${await response.text()}`)
+  await response.arrayBuffer()
 }
 
-function alertmanagerConfig(sink: string): string {
+function alertmanagerConfig(sinkUrl: string): string {
   return [
     'route: { receiver: sink, group_by: [group], group_wait: 0s, group_interval: 1s, repeat_interval: 1h }',
-    `receivers: [{ name: sink, webhook_configs: [{ url: "${sink}", send_resolved: false }] }]`,
+    `receivers: [{ name: sink, webhook_configs: [{ url: "${sinkUrl}", send_resolved: false }] }]`,
     '',
   ].join('\n')
 }
 
-const percentile = (sorted: readonly number[], part: number) => sorted[Math.floor(sorted.length * part)] ?? 0
+const percentile = (sorted: readonly number[], quantile: number) => sorted[Math.floor(sorted.length * quantile)] ?? 0
 
 function latencyRow(name: string, ours: number, peer: number) {
   return rowWithoutLimit({ name, ours, peer, unit: 'ms' })
@@ -148,8 +152,8 @@ class Sink {
   }
 
   async has(id: string): Promise<void> {
-    for (const begun = performance.now(); !this.#arrivalTimes.has(id); ) {
-      if (performance.now() - begun > ARRIVAL_TIMEOUT_MS) throw new Error(`${id} did not arrive`)
+    for (const startMs = performance.now(); !this.#arrivalTimes.has(id); ) {
+      if (performance.now() - startMs > ARRIVAL_TIMEOUT_MS) throw new Error(`${id} did not arrive`)
       await sleep(1)
     }
   }

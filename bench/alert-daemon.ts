@@ -7,7 +7,7 @@ import { join } from 'node:path'
 import { setTimeout as sleep } from 'node:timers/promises'
 import { fileURLToPath } from 'node:url'
 
-const PROGRAM = fileURLToPath(new URL('../bin/proxmox-watchdog', import.meta.url))
+const PROGRAM_PATH = fileURLToPath(new URL('../bin/proxmox-watchdog', import.meta.url))
 export const TOKEN = 'token-of-the-bench'
 export const PORT = 18_994
 
@@ -42,16 +42,16 @@ export class AlertDaemon {
     ]
     writeFileSync(file, `${lines.join('\n')}\n`)
     const env = { ...process.env, HOOK_TOKEN: TOKEN }
-    const child = spawn(PROGRAM, ['run', '--config', file], { env, stdio: 'ignore' })
+    const child = spawn(PROGRAM_PATH, ['run', '--config', file], { env, stdio: 'ignore' })
     const daemon = new AlertDaemon(directory, child)
     while (!(await daemon.#isHealthy())) await sleep(50)
     return daemon
   }
 
   async stop(): Promise<void> {
-    const ended = once(this.#child, 'exit')
+    const exited = once(this.#child, 'exit')
     this.#child.kill('SIGTERM')
-    await ended
+    await exited
     rmSync(this.directory, { recursive: true, force: true })
   }
 
@@ -77,10 +77,10 @@ export class AlertDaemon {
 /** Reports whether the port is in use, for example by a daemon that an earlier run left behind. */
 async function isPortInUse(): Promise<boolean> {
   const socket = connect({ host: '127.0.0.1', port: PORT })
-  const answers = await once(socket, 'connect').then(
+  const isListening = await once(socket, 'connect').then(
     () => true,
     () => false,
   )
   socket.destroy()
-  return answers
+  return isListening
 }

@@ -5,10 +5,10 @@ import { AlertDaemon, PORT, TOKEN } from './alert-daemon.ts'
 import { alertmanagerPayload, postAll } from './hook-clients.ts'
 import { type BenchModule, rowWithAbsoluteLimit, rowWithoutLimit } from './row.ts'
 
-const ALERTS = 10_000
+const ALERT_COUNT = 10_000
 const MAX_MEMORY_MB = 150
 /** The channel's rate limit allows one message of at most 50 alerts every 20 ms. */
-const MIN_DRAIN_MS = (ALERTS / 50) * 20
+const MIN_DRAIN_MS = (ALERT_COUNT / 50) * 20
 
 type AlertingStatus = { readonly inbox: number; readonly channels: readonly { readonly queued: number }[] }
 
@@ -21,26 +21,26 @@ export const benchAlertOutbox: BenchModule = async () => {
   sink.mode = 'reset'
   const daemon = await AlertDaemon.start(`${sink.url}/hook`)
   try {
-    const where = { host: '127.0.0.1', port: PORT, path: '/hooks/alertmanager', token: TOKEN }
-    await postAll(where, alertmanagerPayload, ALERTS, 16)
+    const endpoint = { host: '127.0.0.1', port: PORT, path: '/hooks/alertmanager', token: TOKEN }
+    await postAll(endpoint, alertmanagerPayload, ALERT_COUNT, 16)
     const queued = async () => {
       const { inbox, channels } = await daemon.get<AlertingStatus>('/api/v1/alerting')
-      return inbox === 0 && (channels[0]?.queued ?? 0) >= ALERTS / 50
+      return inbox === 0 && (channels[0]?.queued ?? 0) >= ALERT_COUNT / 50
     }
     while (!(await queued())) await sleep(100)
     let peakMb = daemon.memoryMb('VmRSS')
     sink.mode = 'up'
-    const begun = performance.now()
-    while (countDeliveredAlerts(emulator) < ALERTS) {
+    const startMs = performance.now()
+    while (countDeliveredAlerts(emulator) < ALERT_COUNT) {
       await sleep(100)
       peakMb = Math.max(peakMb, daemon.memoryMb('VmRSS'))
     }
-    const drainMs = performance.now() - begun
-    const name = `memory with ${ALERTS.toLocaleString('en')} alerts behind a dead channel, and while it drains`
-    const draining = 'draining them (peer: what the rate limit lets through)'
+    const drainMs = performance.now() - startMs
+    const name = `memory with ${ALERT_COUNT.toLocaleString('en')} alerts behind a dead channel, and while it drains`
+    const drainRowName = 'draining them (peer: what the rate limit lets through)'
     return [
       rowWithAbsoluteLimit(MAX_MEMORY_MB, { name, ours: peakMb, unit: 'MB' }),
-      rowWithoutLimit({ name: draining, ours: drainMs, peer: MIN_DRAIN_MS, unit: 'ms' }),
+      rowWithoutLimit({ name: drainRowName, ours: drainMs, peer: MIN_DRAIN_MS, unit: 'ms' }),
     ]
   } finally {
     await daemon.stop()
@@ -48,9 +48,9 @@ export const benchAlertOutbox: BenchModule = async () => {
   }
 }
 
-function countDeliveredAlerts(manners: WebhookEmulator): number {
+function countDeliveredAlerts(emulator: WebhookEmulator): number {
   let count = 0
-  for (const { payload: message } of manners.deliveries.values()) {
+  for (const { payload: message } of emulator.deliveries.values()) {
     count += (message as unknown as { alerts: readonly unknown[] }).alerts.length
   }
   return count

@@ -30,9 +30,9 @@ const LABELS = {
 }
 
 function openStoreOrThrow(directory: string): Store {
-  const opening = openStore({ directory, now })
-  if (!opening.ok) throw new Error(opening.sentence)
-  return opening.store
+  const result = openStore({ directory, now })
+  if (!result.ok) throw new Error(result.sentence)
+  return result.store
 }
 
 /** Fills the store with firing alerts, each with one queued message. A tenth of the messages are postponed. */
@@ -48,24 +48,24 @@ function fillQueue(alerts: AlertStore, count: number): void {
 function enqueueAlert(rows: AlertRows, index: number, createdMs: number): void {
   const { id } = rows.insertIncident(incident(`${index}`, { labels: LABELS, told: true, updatedMs: createdMs }))
   const events = [eventForIncident(id)]
-  const made = rows.insertNotification(notification({ createdMs }), events)
+  const storedNotification = rows.insertNotification(notification({ createdMs }), events)
   const dueMs = index % 10 === 0 ? createdMs + 3_600_000 : createdMs
   const times = { createdMs, dueMs, expiresMs: createdMs + 3 * 86_400_000 }
   const channel = CHANNELS[index % CHANNELS.length]
-  rows.insertDelivery(delivery({ notification: made.id, channel, priority: index % 4, ...times }), events)
+  rows.insertDelivery(delivery({ notification: storedNotification.id, channel, priority: index % 4, ...times }), events)
 }
 
 /** Measures opening the store and the queries that the dispatcher runs before it sends its first message. */
 function measureStartup(directory: string): BenchRow {
-  const started = performance.now()
+  const startMs = performance.now()
   const store = openStoreOrThrow(directory)
   transactOrThrow(store.alerts, (rows) => {
-    rows.requeueSending(Date.now())
+    rows.requeueInFlightDeliveries(Date.now())
     rows.nextDueMs(Date.now())
     for (const channel of CHANNELS) rows.nextDelivery(channel, Date.now())
   })
   store.alerts.queues()
-  const ours = performance.now() - started
+  const ours = performance.now() - startMs
   store.close()
   return calibratedRow(`starting with ${QUEUED_DELIVERIES.toLocaleString('en')} deliveries queued`, ours, MAX_START_MS)
 }
@@ -73,42 +73,42 @@ function measureStartup(directory: string): BenchRow {
 /** Returns the median milliseconds to find a channel's next delivery, postpone it, and query the next due time. */
 function medianDispatchMs(directory: string): number {
   const store = openStoreOrThrow(directory)
-  const turn = () =>
+  const dispatchOnce = () =>
     transactOrThrow(store.alerts, (rows) => {
       const next = rows.nextDelivery('discord', Date.now())
       if (next !== undefined) rows.updateDelivery({ ...next, attempts: 1, dueMs: Date.now() + 60_000 })
       rows.nextDeliveryMs('discord')
-      rows.dueHeld(Date.now(), 100)
+      rows.dueHeldEvents(Date.now(), 100)
       rows.nextDueMs(Date.now())
     })
   const times = Array.from({ length: DISPATCH_ITERATIONS }, () => {
-    const started = performance.now()
-    turn()
-    return performance.now() - started
+    const startMs = performance.now()
+    dispatchOnce()
+    return performance.now() - startMs
   })
   store.close()
   return median(times)
 }
 
-function compareDispatchTimes(few: string, many: string): BenchRow {
-  const [ours, peer] = [medianDispatchMs(many), medianDispatchMs(few)]
+function compareDispatchTimes(smallStoreDir: string, largeStoreDir: string): BenchRow {
+  const [ours, peer] = [medianDispatchMs(largeStoreDir), medianDispatchMs(smallStoreDir)]
   const name = 'one turn of a worker with 100,000 queued (peer: with 2,000)'
   return rowWithMaxRatio(MAX_DISPATCH_SLOWDOWN, { name, ours, peer, unit: 'ms' })
 }
 
 export const benchAlertStore: BenchModule = async () => {
   const directory = mkdtempSync(join(tmpdir(), 'bench-alerts-'))
-  const [few, many] = [join(directory, 'few'), join(directory, 'many')]
+  const [smallStoreDir, largeStoreDir] = [join(directory, 'few'), join(directory, 'many')]
   try {
-    for (const [state, count] of [
-      [few, 2_000],
-      [many, QUEUED_DELIVERIES],
+    for (const [storeDir, count] of [
+      [smallStoreDir, 2_000],
+      [largeStoreDir, QUEUED_DELIVERIES],
     ] as const) {
-      const store = openStoreOrThrow(state)
+      const store = openStoreOrThrow(storeDir)
       fillQueue(store.alerts, count)
       store.close()
     }
-    return [measureStartup(many), compareDispatchTimes(few, many)]
+    return [measureStartup(largeStoreDir), compareDispatchTimes(smallStoreDir, largeStoreDir)]
   } finally {
     rmSync(directory, { recursive: true, force: true })
   }

@@ -2,7 +2,7 @@ import { type BenchRow, rowWithMaxRatio } from './row.ts'
 
 /** The CPU time of the calibration workload on the reference machine, for which the benchmark limits were set. */
 const REFERENCE_MS = 10
-const ROWS = 10_000
+const WORKLOAD_ROWS = 10_000
 /**
  * The number of calibration runs. They are timed together, because the kernel counts CPU time in steps of several
  * milliseconds.
@@ -15,19 +15,22 @@ const RUNS = 10
  * because some timings include fixed waits.
  */
 export function calibratedRow(name: string, ms: number, referenceLimitMs: number, unit = 'ms'): BenchRow {
-  const peer = Math.max(REFERENCE_MS, workloadMs())
+  const peer = Math.max(REFERENCE_MS, measureWorkloadMs())
   return rowWithMaxRatio(referenceLimitMs / REFERENCE_MS, { name: `${name} (peer: calibration)`, ours: ms, peer, unit })
 }
 
-function workloadMs(): number {
+function measureWorkloadMs(): number {
   const before = process.threadCpuUsage()
-  for (let run = 0; run < RUNS; run += 1) workload()
+  for (let run = 0; run < RUNS; run += 1) runWorkload()
   const { user, system } = process.threadCpuUsage(before)
   return (user + system) / 1_000 / RUNS
 }
 
 /** Builds, serializes, parses and sorts objects. This resembles the daemon's typical work but uses none of its code. */
-function workload(): string[] {
-  const rows = Array.from({ length: ROWS }, (_, index) => [`host${index}`, { index, probes: ['icmp', 'https'] }])
+function runWorkload(): string[] {
+  const rows = Array.from({ length: WORKLOAD_ROWS }, (_, index) => [
+    `host${index}`,
+    { index, probes: ['icmp', 'https'] },
+  ])
   return Object.keys(JSON.parse(JSON.stringify(Object.fromEntries(rows)))).sort()
 }

@@ -5,12 +5,12 @@ import { join } from 'node:path'
 import { fileURLToPath } from 'node:url'
 import { promisify } from 'node:util'
 import { LAB_API_TOKEN, type Lab, startLab } from '../src/lab/servers/index.ts'
-import { claimNetwork, FREE_PORTS } from '../src/lab/testing/network.ts'
+import { FREE_PORTS, reserveSubnet } from '../src/lab/testing/network.ts'
 import type { WorldSpec } from '../src/lab/world/index.ts'
 import { type BenchModule, type BenchRow, type BenchSkip, rowWithMaxRatio } from './row.ts'
 
 /** The last commit before the checks of disks, backup schedules and so on were added. */
-const BASELINE = 'b6f58908'
+const BASELINE_COMMIT = 'b6f58908'
 const MAX_RATIO = 1.25
 const ROOT = fileURLToPath(new URL('..', import.meta.url))
 /** The flags with which bin/proxmox-watchdog starts Node. */
@@ -19,13 +19,13 @@ const WARM_UP_MINUTES = 2
 /** A node that is polled on time gets about four requests for the cluster status per minute. */
 const MIN_POLLS_PER_MINUTE = 3.6
 
-const SIZES = [
+const CLUSTER_SIZES = [
   { nodes: 3, guests: 50, pace: 4, minutes: 15 },
   { nodes: 30, guests: 500, pace: 1, minutes: 5 },
 ] as const
-type Size = (typeof SIZES)[number]
+type ClusterSize = (typeof CLUSTER_SIZES)[number]
 type LabHosts = ReturnType<Lab['state']>['hosts']
-type Cost = { readonly calls: number; readonly polls: number; readonly cpuMs: number }
+type CostPerMinute = { readonly calls: number; readonly polls: number; readonly cpuMs: number }
 
 /**
  * Compares the daemon's API calls and CPU time with those of the baseline commit. Both daemons monitor the same lab at
@@ -36,33 +36,37 @@ export const benchChecks: BenchModule = async () => {
   try {
     const baseline = join(directory, 'baseline')
     mkdirSync(baseline)
-    const archive = spawnSync('git', ['archive', BASELINE, 'src', 'package.json'], { cwd: ROOT, maxBuffer: 2 ** 28 })
-    if (archive.status !== 0) return [{ name: 'the cost of the checks', skipped: `git does not have ${BASELINE}` }]
+    const archive = spawnSync('git', ['archive', BASELINE_COMMIT, 'src', 'package.json'], {
+      cwd: ROOT,
+      maxBuffer: 2 ** 28,
+    })
+    if (archive.status !== 0)
+      return [{ name: 'the cost of the checks', skipped: `git does not have ${BASELINE_COMMIT}` }]
     spawnSync('tar', ['-x', '-C', baseline], { input: archive.stdout })
     symlinkSync(join(ROOT, 'node_modules'), join(baseline, 'node_modules'))
     const rows: (BenchRow | BenchSkip)[] = []
-    for (const size of SIZES) rows.push(...(await compare(size, baseline, directory)))
+    for (const size of CLUSTER_SIZES) rows.push(...(await compareWithBaseline(size, baseline, directory)))
     return rows
   } finally {
     rmSync(directory, { recursive: true, force: true })
   }
 }
 
-async function compare(size: Size, baseline: string, directory: string): ReturnType<BenchModule> {
+async function compareWithBaseline(size: ClusterSize, baseline: string, directory: string): ReturnType<BenchModule> {
   const lab = await startLab({
-    spec: worldOf(size),
+    spec: buildWorldSpec(size),
     timeScale: size.pace,
     ports: FREE_PORTS,
-    network: await claimNetwork(),
+    network: await reserveSubnet(),
   })
   try {
     const { hosts } = lab.state()
     const [ours, peer] = await Promise.all([
-      measure(ROOT, size, hosts, directory),
-      measure(baseline, size, hosts, directory),
+      measureDaemonCost(ROOT, size, hosts, directory),
+      measureDaemonCost(baseline, size, hosts, directory),
     ])
-    const name = `${size.nodes} nodes and ${size.guests} guests, against ${BASELINE}`
-    const polls = [ours.polls, peer.polls].map((each) => each / size.nodes)
+    const name = `${size.nodes} nodes and ${size.guests} guests, against ${BASELINE_COMMIT}`
+    const polls = [ours.polls, peer.polls].map((pollCount) => pollCount / size.nodes)
     if (Math.min(...polls) < MIN_POLLS_PER_MINUTE) {
       return [
         { name, skipped: `this machine was too slow, and polled each node ${polls.join(' and ')} times a minute` },
@@ -83,7 +87,12 @@ async function compare(size: Size, baseline: string, directory: string): ReturnT
   }
 }
 
-async function measure(root: string, size: Size, labHosts: LabHosts, directory: string): Promise<Cost> {
+async function measureDaemonCost(
+  root: string,
+  size: ClusterSize,
+  labHosts: LabHosts,
+  directory: string,
+): Promise<CostPerMinute> {
   const stateDirectory = mkdtempSync(join(directory, 'state-'))
   const file = join(stateDirectory, 'config.yaml')
   const token = { id: LAB_API_TOKEN.id, secret: { env: 'TOKEN' } }
@@ -95,14 +104,17 @@ async function measure(root: string, size: Size, labHosts: LabHosts, directory: 
     probes: [{ tcp: { port: bannerPort } }],
   }))
   const proxmox = [{ cluster: 'main', endpoints, token, tls: { verify: false } }]
-  writeFileSync(file, JSON.stringify({ stateDirectory, http: { listen: `${await claimNetwork()}.2` }, proxmox, hosts }))
+  writeFileSync(
+    file,
+    JSON.stringify({ stateDirectory, http: { listen: `${await reserveSubnet()}.2` }, proxmox, hosts }),
+  )
   const program = fileURLToPath(new URL('./paced-daemon.ts', import.meta.url))
   const args = [...NODE_FLAGS, program, root, file, ...[size.pace, WARM_UP_MINUTES, size.minutes].map(String)]
   const { stdout } = await promisify(execFile)(process.execPath, args, { env: { TOKEN: LAB_API_TOKEN.secret } })
   return JSON.parse(stdout)
 }
 
-function worldOf({ nodes, guests }: Size): WorldSpec {
+function buildWorldSpec({ nodes, guests }: ClusterSize): WorldSpec {
   const names = Array.from({ length: nodes }, (_, index) => `pve${index + 1}`)
   return {
     strips: [{ name: 'strip', deviceId: 'ID', outletCount: nodes }],

@@ -19,12 +19,12 @@ const LIMIT_MS = 10
  */
 export const benchClusterScrapes: BenchModule = async () => {
   const cluster = new FakeCluster(largeViews(NODES, GUESTS))
-  const served = await startTestServer()
-  served.daemon.watched = [cluster]
+  const server = await startTestServer()
+  server.daemon.watched = [cluster]
   const agent = new Agent({ keepAlive: true, maxSockets: 1 })
   const scrape = async (path: string) => {
     cluster.known = { ...cluster.known }
-    return fetchResponseSize(`${served.url}${path}`, agent)
+    return fetchResponseSize(`${server.url}${path}`, agent)
   }
   try {
     const rows: BenchRow[] = []
@@ -32,45 +32,45 @@ export const benchClusterScrapes: BenchModule = async () => {
     return rows
   } finally {
     agent.destroy()
-    await served.close()
+    await server.close()
   }
 }
 
 async function measureScrapes(path: string, scrape: () => Promise<number>): Promise<BenchRow[]> {
   let bytes = 0
   for (let index = 0; index < WARM_UP_SCRAPES; index += 1) bytes = await scrape()
-  const cpu = process.cpuUsage()
+  const cpuBefore = process.cpuUsage()
   let bestMs = Number.POSITIVE_INFINITY
   for (let batch = 0; batch < BATCHES; batch += 1) {
-    const took: number[] = []
+    const durations: number[] = []
     for (let index = 0; index < SCRAPES; index += 1) {
       const startedMs = performance.now()
       await scrape()
-      took.push(performance.now() - startedMs)
+      durations.push(performance.now() - startedMs)
     }
-    bestMs = Math.min(bestMs, percentile99(took))
+    bestMs = Math.min(bestMs, percentile99(durations))
   }
-  const { user, system } = process.cpuUsage(cpu)
-  const what = `${path} of ${NODES} nodes and ${GUESTS} guests, ${Math.round(bytes / 1024)} KiB`
+  const { user, system } = process.cpuUsage(cpuBefore)
+  const label = `${path} of ${NODES} nodes and ${GUESTS} guests, ${Math.round(bytes / 1024)} KiB`
   return [
-    calibratedRow(`${what}, p99 of the quietest ${SCRAPES}`, bestMs, LIMIT_MS),
-    calibratedRow(`${what}, mean`, (user + system) / 1000 / (BATCHES * SCRAPES), LIMIT_MS, 'CPU ms'),
+    calibratedRow(`${label}, p99 of the quietest ${SCRAPES}`, bestMs, LIMIT_MS),
+    calibratedRow(`${label}, mean`, (user + system) / 1000 / (BATCHES * SCRAPES), LIMIT_MS, 'CPU ms'),
   ]
 }
 
-function percentile99(took: readonly number[]): number {
-  return took.toSorted((a, b) => a - b)[Math.ceil(took.length * 0.99) - 1] ?? Number.NaN
+function percentile99(durations: readonly number[]): number {
+  return durations.toSorted((a, b) => a - b)[Math.ceil(durations.length * 0.99) - 1] ?? Number.NaN
 }
 
 function fetchResponseSize(url: string, agent: Agent): Promise<number> {
   return new Promise((resolve, reject) => {
-    get(url, { agent }, (incoming) => {
+    get(url, { agent }, (response) => {
       let bytes = 0
-      incoming.on('data', (chunk: Buffer) => {
+      response.on('data', (chunk: Buffer) => {
         bytes += chunk.length
       })
-      incoming.on('end', () => resolve(bytes))
-      incoming.on('error', reject)
+      response.on('end', () => resolve(bytes))
+      response.on('error', reject)
     }).on('error', reject)
   })
 }

@@ -6,7 +6,7 @@ export type CpuSeconds = { readonly own: number; readonly children: number }
 const TICKS_PER_SECOND = 100
 
 /** Returns the CPU seconds used by a process and its reaped children, from fields 14 to 17 of proc_pid_stat(5). */
-export function cpuSeconds(pid = process.pid): CpuSeconds {
+export function readCpuSeconds(pid = process.pid): CpuSeconds {
   const stat = readFileSync(`/proc/${pid}/stat`, 'utf8')
   const fields = stat
     .slice(stat.lastIndexOf(')') + 2)
@@ -17,10 +17,10 @@ export function cpuSeconds(pid = process.pid): CpuSeconds {
 }
 
 /** Returns the CPU seconds that this process and its children spent on `act`. */
-export async function measureCpuSeconds(act: () => Promise<unknown>): Promise<CpuSeconds> {
-  const before = cpuSeconds()
-  await act()
-  const after = cpuSeconds()
+export async function measureCpuSeconds(task: () => Promise<unknown>): Promise<CpuSeconds> {
+  const before = readCpuSeconds()
+  await task()
+  const after = readCpuSeconds()
   return { own: after.own - before.own, children: after.children - before.children }
 }
 
@@ -28,9 +28,9 @@ export async function measureCpuSeconds(act: () => Promise<unknown>): Promise<Cp
  * Returns the CPU time that this process spent on `act`, in milliseconds. It is more precise than reading /proc, but
  * excludes child processes.
  */
-export async function measureCpuMs(act: () => Promise<unknown>): Promise<number> {
+export async function measureCpuMs(task: () => Promise<unknown>): Promise<number> {
   const before = process.cpuUsage()
-  await act()
+  await task()
   const { user, system } = process.cpuUsage(before)
   return (user + system) / 1_000
 }

@@ -6,8 +6,8 @@ import { delimiter, dirname, join } from 'node:path'
 import { setTimeout as sleep } from 'node:timers/promises'
 import { fileURLToPath } from 'node:url'
 import { peer } from '../test/peers/find-peer.ts'
+import { getBuiltProgramPath } from './built-program.ts'
 import { loopbackAddresses } from './probing-targets.ts'
-import { builtProgram } from './programs.ts'
 import { type BenchModule, rowWithAbsoluteLimit, rowWithoutLimit } from './row.ts'
 
 const TARGETS = 1_000
@@ -29,17 +29,17 @@ export const benchDaemonMemory: BenchModule = async () => {
     const file = join(directory, 'config.yaml')
     writeFileSync(file, daemonConfigYaml(directory, Number(line.toString())))
     const path = `${dirname(fping.path)}${delimiter}${process.env.PATH ?? ''}`
-    const run = [builtProgram(), 'run', '--config', file]
+    const runCommand = [getBuiltProgramPath(), 'run', '--config', file]
     // A warm-up run fills Node's compile cache, so that the measured runs resemble a normal start.
-    await measureMemory(run, directory, path, 4_000)
-    const { peakMb: idle } = await measureMemory([builtProgram(), 'health'], directory, path, 0)
-    const { peakMb, residentMb } = await measureMemory(run, directory, path, (ROUNDS + 0.5) * INTERVAL_S * 1000)
-    const figures = (what: string, ours: number) => {
-      return { name: `${name}, ${what} (peer: one short command)`, ours, peer: idle, unit: 'MB' }
+    await measureMemory(runCommand, directory, path, 4_000)
+    const { peakMb: baselineMb } = await measureMemory([getBuiltProgramPath(), 'health'], directory, path, 0)
+    const { peakMb, residentMb } = await measureMemory(runCommand, directory, path, (ROUNDS + 0.5) * INTERVAL_S * 1000)
+    const toMeasurement = (label: string, ours: number) => {
+      return { name: `${name}, ${label} (peer: one short command)`, ours, peer: baselineMb, unit: 'MB' }
     }
     return [
-      rowWithAbsoluteLimit(LIMIT_MB, figures('in operation', residentMb)),
-      rowWithoutLimit(figures('peak at its start', peakMb)),
+      rowWithAbsoluteLimit(LIMIT_MB, toMeasurement('in operation', residentMb)),
+      rowWithoutLimit(toMeasurement('peak at its start', peakMb)),
     ]
   } finally {
     server.kill()
@@ -65,26 +65,27 @@ function daemonConfigYaml(directory: string, port: number): string {
 type MemoryUsage = { readonly peakMb: number; readonly residentMb: number }
 
 /**
- * Runs a program until it exits, or stops it after `forMs`. `residentMb` is the maximum in the second half of the run.
+ * Runs a program until it exits, or stops it after `durationMs`. `residentMb` is the maximum in the second half of the run.
  */
 async function measureMemory(
   [program = '', ...args]: readonly string[],
   directory: string,
   path: string,
-  forMs: number,
+  durationMs: number,
 ): Promise<MemoryUsage> {
   const child = spawn(program, args, { cwd: directory, env: { ...process.env, PATH: path }, stdio: 'ignore' })
   let peakMb = 0
   let residentMb = 0
-  const ended = once(child, 'exit')
-  const begun = performance.now()
-  while (child.exitCode === null && (forMs === 0 || performance.now() < begun + forMs)) {
+  const exited = once(child, 'exit')
+  const startMs = performance.now()
+  while (child.exitCode === null && (durationMs === 0 || performance.now() < startMs + durationMs)) {
     peakMb = Math.max(peakMb, readProcStatusMb(child, 'VmHWM'))
-    if (performance.now() > begun + forMs / 2) residentMb = Math.max(residentMb, readProcStatusMb(child, 'VmRSS'))
-    await sleep(forMs === 0 ? 5 : 100)
+    if (performance.now() > startMs + durationMs / 2)
+      residentMb = Math.max(residentMb, readProcStatusMb(child, 'VmRSS'))
+    await sleep(durationMs === 0 ? 5 : 100)
   }
   child.kill('SIGTERM')
-  await ended
+  await exited
   return { peakMb, residentMb }
 }
 

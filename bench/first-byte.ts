@@ -15,11 +15,11 @@ const HUNG_HOST = 'pve2'
  * covers the commit, the queue, the connection and the request, using real sockets and an in-process emulator.
  */
 export async function benchTimeToFirstByte(): Promise<readonly BenchRow[]> {
-  const took: number[] = []
-  for (let run = 0; run < RUNS; run += 1) took.push(await measureOnce())
+  const durations: number[] = []
+  for (let run = 0; run < RUNS; run += 1) durations.push(await measureOnce())
   const row = (name: string, ms: number) =>
     calibratedRow(`first byte to the strip after the deciding probe, ${name} of ${RUNS}`, ms, LIMIT_MS)
-  return [row('median', median(took)), row('slowest', Math.max(...took))]
+  return [row('median', median(durations)), row('slowest', Math.max(...durations))]
 }
 
 async function measureOnce(): Promise<number> {
@@ -32,10 +32,10 @@ async function measureOnce(): Promise<number> {
     // being measured.
     deviceCheck: '1h',
   }))
-  const running = await InProcess.start(site, clock)
+  const instance = await InProcess.start(site, clock)
   try {
-    await running.seesAllUp()
-    const { daemon } = running
+    await instance.seesAllUp()
+    const { daemon } = instance
     let decidedMs = 0
     daemon.subscribe(({ code }) => {
       if (code !== 'host-down') return
@@ -44,11 +44,12 @@ async function measureOnce(): Promise<number> {
     })
     await site.lab.act({ kind: 'hang', host: HUNG_HOST })
     const strip = site.lab.strip('strip')
-    const contact = () => (decidedMs === 0 ? undefined : strip.exchangeTimes().find((atMs) => atMs >= decidedMs))
-    await until(() => contact() !== undefined, 30_000)
-    return (contact() ?? Number.POSITIVE_INFINITY) - decidedMs
+    const findFirstByteMs = () =>
+      decidedMs === 0 ? undefined : strip.getRequestStartTimes().find((atMs) => atMs >= decidedMs)
+    await until(() => findFirstByteMs() !== undefined, 30_000)
+    return (findFirstByteMs() ?? Number.POSITIVE_INFINITY) - decidedMs
   } finally {
-    await running.stop()
+    await instance.stop()
     await site.close()
   }
 }

@@ -1,6 +1,6 @@
 import { once } from 'node:events'
 import { connect, type Socket } from 'node:net'
-import { collectGarbage } from './collect.ts'
+import { collectGarbage } from './gc.ts'
 
 export type AckStats = { readonly perSecond: number; readonly p99Ms: number; readonly refused: number }
 
@@ -42,30 +42,30 @@ class RawHttpClient {
 }
 
 /**
- * Posts `bodies` from several concurrent clients, each of which posts again as soon as it gets a response. The requests
+ * Posts `buildBody` from several concurrent clients, each of which posts again as soon as it gets a response. The requests
  * are built in advance, because the clients share a small machine with the server under test. Each client also
  * completes one request first, so that accepting connections is not measured.
  */
 export async function postAll(
-  where: { readonly host: string; readonly port: number; readonly path: string; readonly token?: string },
-  bodies: (index: number) => string,
+  endpoint: { readonly host: string; readonly port: number; readonly path: string; readonly token?: string },
+  buildBody: (index: number) => string,
   count: number,
-  clients: number,
+  clientCount: number,
 ): Promise<AckStats> {
-  const { host, port, path, token } = where
+  const { host, port, path, token } = endpoint
   const authorization = token === undefined ? '' : `authorization: Bearer ${token}\r\n`
   const head = `POST ${path} HTTP/1.1\r\nhost: bench\r\n${authorization}content-type: application/json\r\n`
-  const hello = Buffer.from(`GET ${path} HTTP/1.1\r\nhost: bench\r\n${authorization}\r\n`)
+  const warmUpRequest = Buffer.from(`GET ${path} HTTP/1.1\r\nhost: bench\r\n${authorization}\r\n`)
   const requests = Array.from({ length: count }, (_, index) => {
-    const body = bodies(index)
+    const body = buildBody(index)
     return Buffer.from(`${head}content-length: ${Buffer.byteLength(body)}\r\n\r\n${body}`)
   })
-  const all = await Promise.all(
-    Array.from({ length: clients }, async () => {
+  const connections = await Promise.all(
+    Array.from({ length: clientCount }, async () => {
       const socket = connect({ host, port })
       await once(socket, 'connect')
       const client = new RawHttpClient(socket)
-      await client.send(hello)
+      await client.send(warmUpRequest)
       return client
     }),
   )
@@ -73,18 +73,18 @@ export async function postAll(
   let next = 0
   let refused = 0
   collectGarbage()
-  const started = performance.now()
-  const work = async (client: RawHttpClient) => {
+  const startMs = performance.now()
+  const runClient = async (client: RawHttpClient) => {
     for (let index = next++; index < count; index = next++) {
-      const called = performance.now()
+      const sentAtMs = performance.now()
       const status = await client.send(requests[index] as Buffer)
-      latencies[index] = performance.now() - called
+      latencies[index] = performance.now() - sentAtMs
       if (status !== 200) refused += 1
     }
   }
-  await Promise.all(all.map(work))
-  const perSecond = (count * 1_000) / (performance.now() - started)
-  for (const client of all) client.close()
+  await Promise.all(connections.map(runClient))
+  const perSecond = (count * 1_000) / (performance.now() - startMs)
+  for (const client of connections) client.close()
   return { perSecond, p99Ms: latencies.sort()[Math.floor(count * 0.99)] ?? 0, refused }
 }
 

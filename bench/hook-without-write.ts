@@ -9,13 +9,13 @@ import type { Daemon } from '../src/ports/daemon.ts'
  */
 const alerting = {
   accept: () => new Promise((resolve) => setImmediate(() => resolve({ ok: true }))),
-  countHook: () => {},
+  countWebhookResult: () => {},
 } as unknown as Alerting
 const hookAuth = { maxBodyBytes: 4 * 1024 * 1024, check: () => true }
 const handleHook = serveHooks({ daemon: { alerting } as unknown as Daemon, gate: () => hookAuth })
 
-const server = createServer((incoming, outgoing) => {
-  if (!handleHook(incoming, outgoing)) outgoing.writeHead(404).end()
+const server = createServer((request, response) => {
+  if (!handleHook(request, response)) response.writeHead(404).end()
 })
 server.listen(0, '127.0.0.1', () => console.log((server.address() as AddressInfo).port))
 process.stdin.resume().on('end', () => process.exit(0))

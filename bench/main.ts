@@ -44,7 +44,7 @@ const BENCHMARKS: Record<string, BenchModule> = {
   pair: benchFailoverPair,
   'page-load': benchOpenPages,
   // The browser driver is loaded on demand, because its size would distort the benchmarks that measure this process.
-  page: async () => (await import('./page.ts')).page(),
+  page: async () => (await import('./page.ts')).benchPage(),
 }
 
 /** These benchmarks run only if they are named on the command line. */
@@ -61,13 +61,14 @@ if (unknownNames.length > 0) {
 }
 
 await addFpingToPath()
-console.log(line(['ours', 'peer', 'ratio', 'unit', 'limit', '', '']))
+console.log(formatTableRow(['ours', 'peer', 'ratio', 'unit', 'limit', '', '']))
 let failureCount = 0
 const selectedBenchmarks = Object.entries(BENCHMARKS).filter(([name]) =>
   requestedNames.length > 0 ? requestedNames.includes(name) : !OPT_IN_BENCHMARKS.has(name),
 )
 await Promise.all(selectedBenchmarks.filter(([name]) => CONCURRENT_BENCHMARKS.has(name)).map(runBenchmark))
-for (const part of selectedBenchmarks.filter(([name]) => !CONCURRENT_BENCHMARKS.has(name))) await runBenchmark(part)
+for (const benchmark of selectedBenchmarks.filter(([name]) => !CONCURRENT_BENCHMARKS.has(name)))
+  await runBenchmark(benchmark)
 console.error(`The benchmarks took ${Math.round(process.uptime())} s.`)
 process.exitCode = failureCount > 0 ? 1 : 0
 
@@ -75,7 +76,8 @@ async function runBenchmark([name, run]: readonly [string, BenchModule]): Promis
   console.error(`measuring: ${name} ...`)
   const startedMs = performance.now()
   const rows = await run().catch((error: unknown) => recordFailure(name, error))
-  for (const row of rows) console.log('skipped' in row ? `skipped: ${row.name}: ${row.skipped}` : line(tableCells(row)))
+  for (const row of rows)
+    console.log('skipped' in row ? `skipped: ${row.name}: ${row.skipped}` : formatTableRow(toTableCells(row)))
   failureCount += rows.filter((row) => 'ok' in row && !row.ok).length
   console.error(`${name} took ${Math.round((performance.now() - startedMs) / 1000)} s.`)
 }
@@ -93,14 +95,22 @@ function recordFailure(name: string, error: unknown): readonly (BenchRow | Bench
   return [{ name, skipped: `it failed: ${error instanceof Error ? error.message : String(error)}` }]
 }
 
-function tableCells(row: BenchRow): string[] {
+function toTableCells(row: BenchRow): string[] {
   const verdict = row.limit === 'none' ? '' : row.ok ? 'met' : 'MISSED'
   return [formatNumber(row.ours), formatNumber(row.peer), row.ratio.toFixed(2), row.unit, row.limit, verdict, row.name]
 }
 
 /** Formats a table row. Numbers are right-aligned, and the name comes last because it may be long. */
-function line([ours = '', peerOf = '', ratio = '', unit = '', limit = '', verdict = '', name = '']: string[]): string {
-  const numbers = `${ours.padStart(9)} ${peerOf.padStart(9)} ${ratio.padStart(7)}`
+function formatTableRow([
+  ours = '',
+  baseline = '',
+  ratio = '',
+  unit = '',
+  limit = '',
+  verdict = '',
+  name = '',
+]: string[]): string {
+  const numbers = `${ours.padStart(9)} ${baseline.padStart(9)} ${ratio.padStart(7)}`
   return `${numbers}  ${unit.padEnd(9)}  ${limit.padEnd(13)}  ${verdict.padEnd(6)}  ${name}`.trimEnd()
 }
 

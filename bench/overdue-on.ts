@@ -3,8 +3,8 @@ import { once as event } from 'node:events'
 import { setTimeout } from 'node:timers/promises'
 import { fileURLToPath } from 'node:url'
 import { LabSite } from '../test/e2e/site/lab-site.ts'
+import { getBuiltProgramPath } from './built-program.ts'
 import { median } from './median.ts'
-import { builtProgram } from './programs.ts'
 import { type BenchRow, rowWithMaxRatio } from './row.ts'
 
 const RUNS = 3
@@ -18,8 +18,8 @@ const NODE_PATH = fileURLToPath(new URL('../bin/node', import.meta.url))
  * Node process.
  */
 export async function benchOverduePowerOn(): Promise<readonly BenchRow[]> {
-  const took: number[] = []
-  const bare: number[] = []
+  const durations: number[] = []
+  const baselineDurations: number[] = []
   const site = await LabSite.open()
   try {
     site.configure((configuration) => ({
@@ -32,29 +32,29 @@ export async function benchOverduePowerOn(): Promise<readonly BenchRow[]> {
       },
     }))
     for (let run = 0; run < RUNS; run += 1) {
-      took.push(await measureOverduePowerOn(site, builtProgram()))
-      bare.push(await measureNodeStartup())
+      durations.push(await measureOverduePowerOn(site, getBuiltProgramPath()))
+      baselineDurations.push(await measureNodeStartup())
     }
   } finally {
     await site.close()
   }
   const name = `overdue ON after the process starts, median of ${RUNS} (peer: the start of a bare Node)`
-  return [rowWithMaxRatio(MAX_RATIO, { name, ours: median(took), peer: median(bare), unit: 'ms' })]
+  return [rowWithMaxRatio(MAX_RATIO, { name, ours: median(durations), peer: median(baselineDurations), unit: 'ms' })]
 }
 
 async function measureOverduePowerOn(site: LabSite, program: string): Promise<number> {
   const { lab } = site
-  const first = await site.startWatching({ program })
+  const firstDaemon = await site.startWatching({ program })
   await lab.act({ kind: 'hang', host: 'pve2' })
-  await first.sees(({ operations }) => operations[0]?.barrier === 'holding', 'the hold')
-  await first.kill()
+  await firstDaemon.sees(({ operations }) => operations[0]?.barrier === 'holding', 'the hold')
+  await firstDaemon.kill()
   await setTimeout(OFF_HOLD_MS)
   const startMs = performance.now()
-  const next = site.start({ program })
-  const on = await lab.until(({ strips }) => strips[0]?.outlets[1]?.on === true, 30_000)
-  const tookMs = on ? performance.now() - startMs : Number.POSITIVE_INFINITY
-  await next.sees(({ operations, hosts }) => operations.length === 0 && hosts[1]?.verdict === 'up', 'rest')
-  await next.stop()
+  const restartedDaemon = site.start({ program })
+  const isOn = await lab.until(({ strips }) => strips[0]?.outlets[1]?.on === true, 30_000)
+  const tookMs = isOn ? performance.now() - startMs : Number.POSITIVE_INFINITY
+  await restartedDaemon.sees(({ operations, hosts }) => operations.length === 0 && hosts[1]?.verdict === 'up', 'rest')
+  await restartedDaemon.stop()
   return tookMs
 }
 

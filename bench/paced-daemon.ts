@@ -3,8 +3,8 @@
 // of the warm-up and the measurement in simulated minutes.
 import { readFileSync } from 'node:fs'
 
-const [root = '', file = '', ...numbers] = process.argv.slice(2)
-const [pace = 1, warmUpMinutes = 0, minutes = 1] = numbers.map(Number)
+const [root = '', file = '', ...numericArgs] = process.argv.slice(2)
+const [pace = 1, warmUpMinutes = 0, minutes = 1] = numericArgs.map(Number)
 
 const { startDaemon }: typeof import('../src/app/start.ts') = await import(`${root}/src/app/start.ts`)
 const { createLog }: typeof import('../src/app/log.ts') = await import(`${root}/src/app/log.ts`)
@@ -23,18 +23,18 @@ const started = await startDaemon({
 if (!started.ok) throw new Error(JSON.stringify(started))
 const { daemon } = started
 
-function totals() {
+function readTotals() {
   const stats = daemon.clusters().flatMap((watch) => watch.stats())
   const { user, system } = process.cpuUsage()
-  const sum = (section?: string) =>
-    stats.reduce((all, each) => all + ((section ?? each.section) === each.section ? each.calls : 0), 0)
-  return { calls: sum(), polls: sum('status'), cpuMs: (user + system) / 1_000 }
+  const sumCalls = (section?: string) =>
+    stats.reduce((total, entry) => total + ((section ?? entry.section) === entry.section ? entry.calls : 0), 0)
+  return { calls: sumCalls(), polls: sumCalls('status'), cpuMs: (user + system) / 1_000 }
 }
 
 await clock.sleep(warmUpMinutes * 60_000)
-const before = totals()
+const before = readTotals()
 await clock.sleep(minutes * 60_000)
-const after = totals()
+const after = readTotals()
 const perMinute = (key: keyof typeof before) => (after[key] - before[key]) / minutes
 console.log(JSON.stringify({ calls: perMinute('calls'), polls: perMinute('polls'), cpuMs: perMinute('cpuMs') }))
 process.exit(0)

@@ -10,7 +10,7 @@ import { PAGE_PATHS } from '../src/api/page.ts'
 import type { Health } from '../src/api/status.ts'
 import { until } from '../test/e2e/site/until.ts'
 import { peer } from '../test/peers/find-peer.ts'
-import { cpuSeconds } from './cpu.ts'
+import { readCpuSeconds } from './cpu.ts'
 import { loopbackAddresses } from './probing-targets.ts'
 import { type BenchModule, type BenchRow, rowWithMaxRatio } from './row.ts'
 
@@ -42,7 +42,7 @@ export const benchOpenPages: BenchModule = async () => {
   writeFileSync(file, JSON.stringify(configuration, null, 1))
   const program = fileURLToPath(new URL('../bin/proxmox-watchdog', import.meta.url))
   const daemon = spawn(program, ['run', '--config', file], { cwd: directory, stdio: 'ignore' })
-  const ended = once(daemon, 'exit')
+  const exited = once(daemon, 'exit')
   try {
     if (
       !(await until(() =>
@@ -53,33 +53,33 @@ export const benchOpenPages: BenchModule = async () => {
       ))
     )
       throw new Error('the daemon is not ready')
-    return [await measure(daemon.pid)]
+    return [await measureOpenPageCpu(daemon.pid)]
   } finally {
     daemon.kill()
-    await ended
+    await exited
     rmSync(directory, { recursive: true, force: true })
   }
 }
 
-async function measure(pid: number | undefined): Promise<BenchRow> {
-  const alone = await percentOfCore(pid)
+async function measureOpenPageCpu(pid: number | undefined): Promise<BenchRow> {
+  const baselinePercent = await measureCpuPercent(pid)
   const pages = await Promise.all(Array.from({ length: OPEN_PAGES }, openPage))
-  const ours = await percentOfCore(pid)
+  const ours = await measureCpuPercent(pid)
   if (pages.some(({ statusCode, destroyed }) => statusCode !== 200 || destroyed))
     throw new Error('a stream was refused or cut')
-  const row = rowWithMaxRatio(MAX_RATIO, { name: BENCHMARK_NAME, ours, peer: alone, unit: '% core' })
+  const row = rowWithMaxRatio(MAX_RATIO, { name: BENCHMARK_NAME, ours, peer: baselinePercent, unit: '% core' })
   return { ...row, ok: row.ok && (await fetchHealth()).lateRounds === 0 }
 }
 
-async function percentOfCore(pid: number | undefined): Promise<number> {
-  const before = cpuSeconds(pid).own
+async function measureCpuPercent(pid: number | undefined): Promise<number> {
+  const before = readCpuSeconds(pid).own
   await sleep(MEASUREMENT_SECONDS * 1000)
-  return (100 * (cpuSeconds(pid).own - before)) / MEASUREMENT_SECONDS
+  return (100 * (readCpuSeconds(pid).own - before)) / MEASUREMENT_SECONDS
 }
 
 function openPage(): Promise<IncomingMessage> {
   return new Promise((resolve, reject) => {
-    get(`${BASE_URL}${PAGE_PATHS.stream}`, (answer) => resolve(answer.resume())).on('error', reject)
+    get(`${BASE_URL}${PAGE_PATHS.stream}`, (response) => resolve(response.resume())).on('error', reject)
   })
 }
 

@@ -18,15 +18,15 @@ const SLOW_4G_NETWORK = { offline: false, latency: 150, downloadThroughput: 200_
 const CPU_SLOWDOWN = 4
 const HOSTS = 1_000
 const GUESTS = 500
-const UPDATES = 5_000
+const UPDATE_COUNT = 5_000
 const PAGE_LOADS = 3
-const ALERTS = 5
+const ALERT_COUNT = 5
 const SELECTORS = { headline: '.headline h1', 'whole overview': '.host' }
 /** This limit equals two frames at 60 Hz. */
 const MAX_FRAME_MS = 34
 
 /** Measures the page's size, load time, scrolling and memory growth in Chromium. */
-export const page: BenchModule = async () => {
+export const benchPage: BenchModule = async () => {
   const rows = await measureBundleSizes()
   const missing = missingPeers('chromium', 'fping')
   if (missing !== undefined) return [...rows, { name: 'the page in a browser', skipped: missing }]
@@ -34,16 +34,16 @@ export const page: BenchModule = async () => {
   {
     await using site = await PageSite.open({ pace: 1 })
     rows.push(
-      await timeToRender(browser, site, 'headline', 1_000),
+      await measureRenderTime(browser, site, 'headline', 1_000),
       await measureAlertLatency(browser, site),
       ...(await measureMemoryGrowth(browser, site)),
     )
   }
-  await using site = await largeSite()
+  await using site = await openLargeSite()
   return [
     ...rows,
-    await timeToRender(browser, site, 'headline'),
-    await timeToRender(browser, site, 'whole overview'),
+    await measureRenderTime(browser, site, 'headline'),
+    await measureRenderTime(browser, site, 'whole overview'),
     await measureScrolling(browser, site.url, '1,000 hosts', 'host-1', 'host-994'),
     await measureScrolling(browser, `${site.url}#/guests`, '500 guests', 'guest-1', 'guest-499'),
   ]
@@ -54,16 +54,16 @@ function limitRow(name: string, ours: number, peer: number, unit: string, max: n
 }
 
 async function measureBundleSizes(): Promise<BenchRow[]> {
-  const { files, chunks, firstScripts } = await bundlePage()
+  const { files, chunks, initialScripts } = await bundlePage()
   const kb = (paths: readonly string[]) => paths.reduce((sum, path) => sum + files.get(`${path}.gz`)!.length, 0) / 1000
-  const all = chunks.map(({ fileName }) => fileName)
+  const allScripts = chunks.map(({ fileName }) => fileName)
   return [
-    limitRow('script of the page, gzip (peer: Uptime Kuma)', kb(firstScripts), UPTIME_KUMA_KB, 'kB', 60),
-    limitRow('script of the page with its graphs, gzip (peer: Uptime Kuma)', kb(all), UPTIME_KUMA_KB, 'kB', 60),
+    limitRow('script of the page, gzip (peer: Uptime Kuma)', kb(initialScripts), UPTIME_KUMA_KB, 'kB', 60),
+    limitRow('script of the page with its graphs, gzip (peer: Uptime Kuma)', kb(allScripts), UPTIME_KUMA_KB, 'kB', 60),
   ]
 }
 
-function largeSite(): Promise<PageSite> {
+function openLargeSite(): Promise<PageSite> {
   const lab = homeLabWithUps()
   const guests = Array.from({ length: GUESTS }, (_, i) => ({
     vmid: 100 + i,
@@ -91,7 +91,7 @@ async function openOnSlowPhone(browser: Browser): Promise<Page> {
 }
 
 /** Measures the time from navigation with an empty cache to the end of the first frame that shows the given part. */
-async function timeToRender(
+async function measureRenderTime(
   browser: Browser,
   site: PageSite,
   part: keyof typeof SELECTORS,
@@ -110,11 +110,11 @@ async function timeToRender(
         requestAnimationFrame(() => setTimeout(() => console.info(performance.now())))
       }).observe(document, { childList: true, subtree: true })
     }, SELECTORS[part])
-    const [read] = await Promise.all([
+    const [message] = await Promise.all([
       phone.waitForEvent('console', (line) => line.type() === 'info'),
       phone.goto(site.url),
     ])
-    times.push(Number(read.text()))
+    times.push(Number(message.text()))
   }
   const hosts = site.configuration.hosts.length.toLocaleString('en')
   const name = `cold to the ${part} on a slow phone, ${hosts} hosts`
@@ -132,15 +132,15 @@ async function measureAlertLatency(browser: Browser, site: PageSite): Promise<Be
   await using tab = (await openTab(browser)).page
   await tab.goto(`${site.url}#/alerts`)
   const times: number[] = []
-  for (let run = 0; run < ALERTS; run += 1) {
+  for (let run = 0; run < ALERT_COUNT; run += 1) {
     // Each alert is fired at a different point in the server's update interval.
-    await sleep(1_000 + (run * 500) / ALERTS)
-    const [title, begunMs] = [`Change ${run}`, performance.now()]
+    await sleep(1_000 + (run * 500) / ALERT_COUNT)
+    const [title, startMs] = [`Change ${run}`, performance.now()]
     await site.fire({ title })
     await tab.waitForFunction((text) => document.body.textContent?.includes(text), title)
-    times.push(performance.now() - begunMs)
+    times.push(performance.now() - startMs)
   }
-  return calibratedRow(`from an alert to an open page, slowest of ${ALERTS}`, Math.max(...times), 1_000)
+  return calibratedRow(`from an alert to an open page, slowest of ${ALERT_COUNT}`, Math.max(...times), 1_000)
 }
 
 /**
@@ -157,18 +157,18 @@ async function measureMemoryGrowth(browser: Browser, site: PageSite): Promise<Be
   await tab.goto(site.url)
   await tab.waitForFunction(() => Reflect.get(window, 'stream')?.readyState === EventSource.OPEN)
   // These first updates let the browser finish its JIT compilation.
-  const warmUp = UPDATES / 10
-  await tab.evaluate(dispatchUpdates, { overview, from: 0, to: warmUp })
+  const warmUpCount = UPDATE_COUNT / 10
+  await tab.evaluate(dispatchUpdates, { overview, from: 0, to: warmUpCount })
   const before = await readPageMemory(devtools)
-  await tab.evaluate(dispatchUpdates, { overview, from: warmUp, to: warmUp + UPDATES })
+  await tab.evaluate(dispatchUpdates, { overview, from: warmUpCount, to: warmUpCount + UPDATE_COUNT })
   const after = await readPageMemory(devtools)
   return [
     limitRow(
       'heap of the page after 5,000 updates (peer: before)',
-      after.mb,
-      before.mb,
+      after.heapMb,
+      before.heapMb,
       'MB',
-      Number((before.mb + 1).toFixed(1)),
+      Number((before.heapMb + 1).toFixed(1)),
     ),
     limitRow(
       'DOM nodes of the page after 5,000 updates (peer: before)',
@@ -213,43 +213,43 @@ async function dispatchUpdates({
   }
 }
 
-async function readPageMemory(devtools: CDPSession): Promise<{ mb: number; nodes: number }> {
+async function readPageMemory(devtools: CDPSession): Promise<{ heapMb: number; nodes: number }> {
   // Wait for the next frame, because the browser does not release removed DOM nodes before then.
   await sleep(200)
   await devtools.send('HeapProfiler.collectGarbage')
   const { usedSize } = await devtools.send('Runtime.getHeapUsage')
-  return { mb: usedSize / 1e6, nodes: (await devtools.send('Memory.getDOMCounters')).nodes }
+  return { heapMb: usedSize / 1e6, nodes: (await devtools.send('Memory.getDOMCounters')).nodes }
 }
 
 /** Scrolls the page from top to bottom at 50 px per frame, which is the speed of a fast swipe. */
 async function measureScrolling(
   browser: Browser,
   url: string,
-  what: string,
-  first: string,
-  last: string,
+  label: string,
+  firstRowText: string,
+  lastRowText: string,
 ): Promise<BenchRow> {
   await using phone = await openOnSlowPhone(browser)
   await phone.goto(url)
-  await phone.getByText(first, { exact: true }).waitFor()
-  const frames = await phone.evaluate(async () => {
-    const ends = [await new Promise<number>(requestAnimationFrame)]
+  await phone.getByText(firstRowText, { exact: true }).waitFor()
+  const frameDurations = await phone.evaluate(async () => {
+    const frameTimestamps = [await new Promise<number>(requestAnimationFrame)]
     while (scrollY + innerHeight < document.documentElement.scrollHeight - 50) {
       scrollBy({ top: 50, behavior: 'instant' })
-      ends.push(await new Promise<number>(requestAnimationFrame))
+      frameTimestamps.push(await new Promise<number>(requestAnimationFrame))
     }
-    return ends.slice(1).map((end, index) => end - ends[index]!)
+    return frameTimestamps.slice(1).map((end, index) => end - frameTimestamps[index]!)
   })
   // This verifies that the rows were rendered, because empty frames would be fast too.
   await phone
     .getByRole('region')
-    .filter({ hasText: first })
+    .filter({ hasText: firstRowText })
     .first()
     .locator('ul, tbody')
     .last()
     .scrollIntoViewIfNeeded()
-  await phone.getByText(last, { exact: true }).waitFor()
-  const p95 = frames.sort((a, b) => a - b)[Math.floor(frames.length * 0.95)]!
-  const name = `scrolling ${what} on a slow phone, 95th percentile of ${frames.length} frames`
+  await phone.getByText(lastRowText, { exact: true }).waitFor()
+  const p95 = frameDurations.sort((a, b) => a - b)[Math.floor(frameDurations.length * 0.95)]!
+  const name = `scrolling ${label} on a slow phone, 95th percentile of ${frameDurations.length} frames`
   return calibratedRow(name, p95, MAX_FRAME_MS)
 }

@@ -1,21 +1,21 @@
 import { readFileSync } from 'node:fs'
 import { setTimeout } from 'node:timers/promises'
-import { claimNetwork } from '../src/lab/testing/network.ts'
+import { reserveSubnet } from '../src/lab/testing/network.ts'
 import { PairSite } from '../test/e2e/pair/pair-site.ts'
 import type { DaemonProcess } from '../test/e2e/site/daemon-process.ts'
 import { LabSite } from '../test/e2e/site/lab-site.ts'
 import { Etcd } from '../test/peers/etcd.ts'
 import { missingPeers } from '../test/peers/find-peer.ts'
-import { cpuSeconds } from './cpu.ts'
+import { getBuiltProgramPath } from './built-program.ts'
+import { readCpuSeconds } from './cpu.ts'
 import { median } from './median.ts'
-import { builtProgram } from './programs.ts'
 import { type BenchModule, type BenchRow, rowWithMaxRatio, rowWithoutLimit } from './row.ts'
 
 const LEASE_MS = 15_000
-const MAX_FAILOVER_LEASES = 2
-const SETTLE_MS = 10_000
+const MAX_FAILOVER_LEASE_PERIODS = 2
+const WARM_UP_MS = 10_000
 /** The idle measurement lasts for one probe round at the default interval. */
-const IDLE_MS = 30_000
+const IDLE_MEASUREMENT_MS = 30_000
 const OUTLETS = [0, 1, 2, 3]
 
 /**
@@ -25,10 +25,10 @@ const OUTLETS = [0, 1, 2, 3]
 export const benchFailoverPair: BenchModule = async () => {
   const skipped = missingPeers('etcd')
   if (skipped !== undefined) return [{ name: 'several instances', skipped }]
-  const network = await claimNetwork()
+  const network = await reserveSubnet()
   const members = [1, 2, 3].map((number) => `${network}.${number}`)
   const etcds = members.map((address) => new Etcd(address, { members }))
-  const [site, otherSite] = [await LabSite.open(), await LabSite.open()]
+  const [site, standaloneSite] = [await LabSite.open(), await LabSite.open()]
   const instances = new PairSite(
     site,
     etcds.map(({ url }) => url),
@@ -36,24 +36,28 @@ export const benchFailoverPair: BenchModule = async () => {
   )
   try {
     await Promise.all(etcds.map((etcd) => etcd.start()))
-    for (const each of [site, otherSite]) each.configure((all) => ({ ...all, rounds: {}, deviceCheck: '1m' }))
-    const options = { program: builtProgram() }
-    const single = await otherSite.startWatching(options)
+    for (const fixture of [site, standaloneSite])
+      fixture.configure((configuration) => ({ ...configuration, rounds: {}, deviceCheck: '1m' }))
+    const options = { program: getBuiltProgramPath() }
+    const standalone = await standaloneSite.startWatching(options)
     const [leader, follower] = [
       await instances.join(1, undefined, options),
       await instances.join(2, undefined, options),
     ]
-    const [following, alone] = await Promise.all([measureIdleUsage(follower), measureIdleUsage(single)])
-    const [gatedMs, plainMs] = [
+    const [followerUsage, standaloneUsage] = await Promise.all([
+      measureIdleUsage(follower),
+      measureIdleUsage(standalone),
+    ])
+    const [leaderLatencyMs, standaloneLatencyMs] = [
       await measurePowerOffLatency(site, leader),
-      await measurePowerOffLatency(otherSite, single),
+      await measurePowerOffLatency(standaloneSite, standalone),
     ]
     await leader.kill()
-    const diedMs = Date.now()
+    const killedAtMs = Date.now()
     await follower.logs('pair-failover')
-    const failoverMs = Date.now() - diedMs
+    const failoverMs = Date.now() - killedAtMs
     return [
-      rowWithMaxRatio(MAX_FAILOVER_LEASES, {
+      rowWithMaxRatio(MAX_FAILOVER_LEASE_PERIODS, {
         name: 'from kill -9 of the leader to the next one’s first decision (peer: the lease)',
         ours: failoverMs,
         peer: LEASE_MS,
@@ -61,16 +65,21 @@ export const benchFailoverPair: BenchModule = async () => {
       }),
       comparisonRow(
         `from the decision to the OFF at the strip, median of ${OUTLETS.length} (peer: one instance)`,
-        gatedMs,
-        plainMs,
+        leaderLatencyMs,
+        standaloneLatencyMs,
         'ms',
       ),
-      comparisonRow('CPU of a follower (peer: one instance)', following.cpuMs, alone.cpuMs, 'ms/min'),
-      comparisonRow('memory of a follower (peer: one instance)', following.megabytes, alone.megabytes, 'MB'),
+      comparisonRow('CPU of a follower (peer: one instance)', followerUsage.cpuMs, standaloneUsage.cpuMs, 'ms/min'),
+      comparisonRow(
+        'memory of a follower (peer: one instance)',
+        followerUsage.megabytes,
+        standaloneUsage.megabytes,
+        'MB',
+      ),
     ]
   } finally {
     await instances.close()
-    await Promise.all([site, otherSite, ...etcds].map((each) => each.close()))
+    await Promise.all([site, standaloneSite, ...etcds].map((fixture) => fixture.close()))
   }
 }
 
@@ -80,17 +89,20 @@ function comparisonRow(name: string, ours: number, peer: number, unit: string): 
 
 /** Returns the memory of a daemon that has finished starting, and its CPU time per minute. */
 async function measureIdleUsage({ pid }: DaemonProcess) {
-  await setTimeout(SETTLE_MS)
-  const before = cpuSeconds(pid).own
-  await setTimeout(IDLE_MS)
+  await setTimeout(WARM_UP_MS)
+  const before = readCpuSeconds(pid).own
+  await setTimeout(IDLE_MEASUREMENT_MS)
   const kilobytes = Number(/VmRSS:\s*(\d+)/.exec(readFileSync(`/proc/${pid}/status`, 'utf8'))?.[1])
-  return { cpuMs: (cpuSeconds(pid).own - before) * 1000 * (60_000 / IDLE_MS), megabytes: kilobytes / 1024 }
+  return {
+    cpuMs: (readCpuSeconds(pid).own - before) * 1000 * (60_000 / IDLE_MEASUREMENT_MS),
+    megabytes: kilobytes / 1024,
+  }
 }
 
 async function measurePowerOffLatency(site: LabSite, daemon: DaemonProcess): Promise<number> {
-  const took: number[] = []
+  const latencies: number[] = []
   for (const outlet of OUTLETS) {
-    const off = site.lab
+    const offTimestamp = site.lab
       .until(({ strips }) => strips[0]?.outlets[outlet]?.on === false, 30_000)
       .then((isOff) => (isOff ? Date.now() : Number.NaN))
     await daemon.order({
@@ -101,8 +113,8 @@ async function measurePowerOffLatency(site: LabSite, daemon: DaemonProcess): Pro
       untilMs: 'release',
       reason: 'bench',
     })
-    took.push((await off) - Date.parse((await daemon.reports('switched-off')).at))
+    latencies.push((await offTimestamp) - Date.parse((await daemon.reports('switched-off')).at))
     await daemon.sees(({ operations }) => operations.length === 0, 'the end of the operation')
   }
-  return median(took)
+  return median(latencies)
 }

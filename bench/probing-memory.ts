@@ -10,12 +10,12 @@ if (count > 0) {
   const httpsProbe = await https.create()
   const signal = new AbortController().signal
   for (let i = 0; i < 5; i += 1) {
-    const answers = await Promise.all([
+    const results = await Promise.all([
       icmpProbe.round(icmpTargets(count), 30_000, signal),
       httpsProbe.round(httpsTargets(count, port), 30_000, signal),
     ])
-    const failed = answers.flat().find(({ says }) => says !== 'life')
-    if (failed) throw new Error(`${failed.id}: ${failed.says}: ${failed.detail}`)
+    const failure = results.flat().find(({ says }) => says !== 'life')
+    if (failure) throw new Error(`${failure.id}: ${failure.says}: ${failure.detail}`)
   }
   await Promise.all([icmpProbe.close(), httpsProbe.close()])
 }

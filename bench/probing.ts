@@ -30,11 +30,11 @@ export async function benchProbing(): Promise<(BenchRow | BenchSkip)[]> {
   const server = await startServer()
   try {
     const missing = missingPeers('fping')
-    const needFping = (name: string): BenchSkip => ({ name, skipped: missing ?? '' })
+    const skippedRow = (name: string): BenchSkip => ({ name, skipped: missing ?? '' })
     return [
-      missing ? needFping('10,000 ICMP targets') : await measureIcmpCpu(),
+      missing ? skippedRow('10,000 ICMP targets') : await measureIcmpCpu(),
       await measureHttpsCpu(server.port),
-      missing ? needFping('memory with 1,000 targets on ICMP and HTTPS') : measureProbeMemory(server.port),
+      missing ? skippedRow('memory with 1,000 targets on ICMP and HTTPS') : measureProbeMemory(server.port),
     ]
   } finally {
     server.child.stdin?.end()
@@ -64,14 +64,14 @@ async function runPlainFping(): Promise<void> {
 async function measureHttpsCpu(port: number): Promise<BenchRow> {
   const probe = await https.create()
   const targets = httpsTargets(HTTPS_BATCH, port)
-  const pair = async () => ({
+  const measurePair = async () => ({
     ours: (await measureCpuMs(() => expectAllAlive(probe, targets))) / HTTPS_BATCH,
     peer: (await measureCpuMs(() => runPlainTlsRequests(port, HTTPS_BATCH))) / HTTPS_BATCH,
   })
   // The first measurement is a warm-up, so that JIT compilation is not measured.
-  await pair()
+  await measurePair()
   const pairs: MeasurementPair[] = []
-  while (pairs.length < HTTPS_MEASUREMENT_PAIRS) pairs.push(await pair())
+  while (pairs.length < HTTPS_MEASUREMENT_PAIRS) pairs.push(await measurePair())
   await probe.close()
   const name = 'a fresh HTTPS probe (peer: bare tls.connect, request, answer)'
   return rowWithMaxRatio(MAX_HTTPS_RATIO, { name, ...medianPair(pairs), unit: 'CPU ms' })
@@ -79,8 +79,8 @@ async function measureHttpsCpu(port: number): Promise<BenchRow> {
 
 async function runPlainTlsRequests(port: number, count: number): Promise<void> {
   const request = 'GET / HTTP/1.1\r\nHost: localhost\r\nConnection: close\r\n\r\n'
-  let left = count
-  const one = () =>
+  let remaining = count
+  const sendRequest = () =>
     new Promise<void>((resolve, reject) => {
       const socket = connect({ host: '127.0.0.1', port, rejectUnauthorized: false }, () => socket.write(request))
       socket.on('error', reject)
@@ -90,7 +90,7 @@ async function runPlainTlsRequests(port: number, count: number): Promise<void> {
       })
     })
   const worker = async () => {
-    while (left-- > 0) await one()
+    while (remaining-- > 0) await sendRequest()
   }
   await Promise.all(Array.from({ length: 64 }, worker))
 }
@@ -125,15 +125,15 @@ async function expectAllAlive<Settings>(
   probe: Probe<Settings>,
   targets: readonly ProbeTarget<Settings>[],
 ): Promise<void> {
-  const answers = await probe.round(targets, ROUND_MS, new AbortController().signal)
-  const failed = answers.filter(({ says }) => says !== 'life')
-  const [first] = failed
-  if (first) throw new Error(`${failed.length} of ${targets.length} did not answer; ${first.id}: ${first.detail}`)
+  const results = await probe.round(targets, ROUND_MS, new AbortController().signal)
+  const failures = results.filter(({ says }) => says !== 'life')
+  const [first] = failures
+  if (first) throw new Error(`${failures.length} of ${targets.length} did not answer; ${first.id}: ${first.detail}`)
 }
 
 async function startServer(): Promise<{ readonly child: ChildProcess; readonly port: number }> {
   const program = fileURLToPath(new URL('./https-server.ts', import.meta.url))
   const child = spawn(process.execPath, [program], { stdio: ['pipe', 'pipe', 'inherit'] })
-  const [said] = await once(child.stdout, 'data')
-  return { child, port: Number(String(said)) }
+  const [output] = await once(child.stdout, 'data')
+  return { child, port: Number(String(output)) }
 }

@@ -14,12 +14,12 @@ const [idleMs = 5_000] = process.argv.slice(2).map(Number)
 
 const tlsCredentials = selfSigned('bench', '127.0.0.1', 'rsa')
 const deadNodes = new Set<number>()
-const cachedBodies = new Map<string, { readonly plain: Buffer; readonly packed: Buffer }>()
+const cachedBodies = new Map<string, { readonly plain: Buffer; readonly compressed: Buffer }>()
 const nodes = Array.from({ length: NODES }, (_, i) => `pve${i + 1}`)
 
 function apiResponseData(node: string, path: string): unknown {
-  const own = path.replace(`/nodes/${node}`, '/nodes/{node}').replace(/\/\d+/, '/{vmid}')
-  switch (own) {
+  const route = path.replace(`/nodes/${node}`, '/nodes/{node}').replace(/\/\d+/, '/{vmid}')
+  switch (route) {
     case '/version':
       return { version: '9.2.11', release: '9.2', repoid: '14a22df3' }
     case '/cluster/status':
@@ -68,7 +68,7 @@ function storageResources(node: string): unknown[] {
   }))
 }
 
-function serve(index: number, request: IncomingMessage, response: ServerResponse): void {
+function handleRequest(index: number, request: IncomingMessage, response: ServerResponse): void {
   if (deadNodes.has(index)) return
   const node = nodes[index] ?? ''
   const path = (request.url ?? '').replace('/api2/json', '').split('?')[0] ?? ''
@@ -76,21 +76,21 @@ function serve(index: number, request: IncomingMessage, response: ServerResponse
   let body = cachedBodies.get(id)
   if (body === undefined) {
     const plain = Buffer.from(JSON.stringify({ data: apiResponseData(node, path) }))
-    body = { plain, packed: gzipSync(plain) }
+    body = { plain, compressed: gzipSync(plain) }
     if (!path.endsWith('/status')) cachedBodies.set(id, body)
   }
-  const packed = body.plain.length > 1024
-  const bytes = packed ? body.packed : body.plain
+  const useGzip = body.plain.length > 1024
+  const bytes = useGzip ? body.compressed : body.plain
   response.writeHead(200, {
     'content-type': 'application/json;charset=UTF-8',
     'content-length': bytes.length,
-    ...(packed ? { 'content-encoding': 'gzip' } : {}),
+    ...(useGzip ? { 'content-encoding': 'gzip' } : {}),
   })
   response.end(bytes)
 }
 
 const ports = nodes.map(async (_, index) => {
-  const server = createServer(tlsCredentials, (request, response) => serve(index, request, response))
+  const server = createServer(tlsCredentials, (request, response) => handleRequest(index, request, response))
   server.keepAliveTimeout = idleMs
   Object.assign(server, { keepAliveTimeoutBuffer: 0 })
   await new Promise<void>((resolve) => server.listen(0, '127.0.0.1', resolve))

@@ -7,8 +7,8 @@ import { InMemorySecret } from '../src/config/secret.ts'
 import { elapsedMs } from '../src/core/time.ts'
 import type { ClusterWatch } from '../src/ports/cluster.ts'
 import { calibratedRow } from './calibration.ts'
-import { collectGarbage } from './collect.ts'
-import { cpuSeconds } from './cpu.ts'
+import { readCpuSeconds } from './cpu.ts'
+import { collectGarbage } from './gc.ts'
 import { type BenchRow, rowWithAbsoluteLimit } from './row.ts'
 
 const POLL_MS = 15_000
@@ -22,8 +22,8 @@ const POLLS = 40
  */
 const STALENESS_CLOCK_SPEEDUP = 10
 const POLLS_WITH_DEAD_NODE = 4
-const MAX_CALLS = 45
-const MAX_KILOBYTES = 250
+const MAX_CALLS_PER_POLL = 45
+const MAX_KB_PER_POLL = 250
 /** The limit is 2 % of a core. */
 const MAX_CPU_MS = 0.02 * POLL_MS
 const MAX_DATA_AGE_IN_POLLS = 2
@@ -63,21 +63,21 @@ export async function benchProxmoxMemory(): Promise<readonly BenchRow[]> {
 
 async function measureHeapGrowth(watch: ClusterWatch, clock: PacedClock): Promise<BenchRow> {
   await clock.sleep(WARM_UP_POLLS * POLL_MS)
-  const polls = () => {
-    const asked = watch.stats().filter(({ section }) => section === 'status')
-    return Math.min(...asked.map(({ calls }) => calls))
+  const countPolls = () => {
+    const statusStats = watch.stats().filter(({ section }) => section === 'status')
+    return Math.min(...statusStats.map(({ calls }) => calls))
   }
-  const first = polls()
+  const initialPolls = countPolls()
   const samples: number[] = []
-  while (polls() - first < LONG_RUN_POLLS) {
-    const next = first + (samples.length + 1) * SAMPLE_EVERY_POLLS
-    while (polls() < next) await clock.sleep(POLL_MS)
-    samples.push(heapMb())
+  while (countPolls() - initialPolls < LONG_RUN_POLLS) {
+    const next = initialPolls + (samples.length + 1) * SAMPLE_EVERY_POLLS
+    while (countPolls() < next) await clock.sleep(POLL_MS)
+    samples.push(measureHeapMb())
   }
   const quarter = Math.floor(samples.length / 4)
-  const grown = Math.min(...samples.slice(-quarter)) - Math.min(...samples.slice(0, quarter))
-  const name = `5 Proxmox nodes and 500 guests: heap grown over ${polls() - first} polls, last quarter against first`
-  return limitRow(name, Math.max(0, grown), MAX_GROWTH_MB, 'MB')
+  const growthMb = Math.min(...samples.slice(-quarter)) - Math.min(...samples.slice(0, quarter))
+  const name = `5 Proxmox nodes and 500 guests: heap grown over ${countPolls() - initialPolls} polls, last quarter against first`
+  return limitRow(name, Math.max(0, growthMb), MAX_GROWTH_MB, 'MB')
 }
 
 async function withClusterWatch<T>(
@@ -108,23 +108,29 @@ async function withClusterWatch<T>(
 
 async function measureSteadyState(watch: ClusterWatch, clock: PacedClock): Promise<readonly BenchRow[]> {
   await clock.sleep(WARM_UP_POLLS * POLL_MS)
-  const heapBefore = heapMb()
+  const heapBefore = measureHeapMb()
   const before = requestTotals(watch)
-  const cpu = cpuSeconds().own
-  const began = clock.now()
+  const cpuBefore = readCpuSeconds().own
+  const startedAt = clock.now()
   await clock.sleep(POLLS * POLL_MS)
-  const spent = cpuSeconds().own - cpu
-  const polls = elapsedMs(began, clock.now()) / POLL_MS
+  const cpuUsedSeconds = readCpuSeconds().own - cpuBefore
+  const polls = elapsedMs(startedAt, clock.now()) / POLL_MS
   const after = requestTotals(watch)
   const views = Object.values(watch.views().views)
-  const known = Object.keys(views[0]?.guests?.value ?? {}).length
-  if (views.length !== 5 || known !== 100) throw new Error(`${views.length} views, ${known} guests of the first node`)
+  const guestCount = Object.keys(views[0]?.guests?.value ?? {}).length
+  if (views.length !== 5 || guestCount !== 100)
+    throw new Error(`${views.length} views, ${guestCount} guests of the first node`)
   const name = '5 Proxmox nodes and 500 guests'
   return [
-    limitRow(`${name}: calls a poll`, (after.calls - before.calls) / polls, MAX_CALLS, 'calls'),
-    limitRow(`${name}: a poll over the wire`, (after.bytes - before.bytes) / polls / 1000, MAX_KILOBYTES, 'kB'),
-    calibratedRow(`${name}: a poll`, (spent * 1000) / polls, MAX_CPU_MS, 'CPU ms'),
-    limitRow(`${name}: heap grown after ${POLLS} polls`, Math.max(0, heapMb() - heapBefore), MAX_GROWTH_MB, 'MB'),
+    limitRow(`${name}: calls a poll`, (after.calls - before.calls) / polls, MAX_CALLS_PER_POLL, 'calls'),
+    limitRow(`${name}: a poll over the wire`, (after.bytes - before.bytes) / polls / 1000, MAX_KB_PER_POLL, 'kB'),
+    calibratedRow(`${name}: a poll`, (cpuUsedSeconds * 1000) / polls, MAX_CPU_MS, 'CPU ms'),
+    limitRow(
+      `${name}: heap grown after ${POLLS} polls`,
+      Math.max(0, measureHeapMb() - heapBefore),
+      MAX_GROWTH_MB,
+      'MB',
+    ),
   ]
 }
 
@@ -139,7 +145,7 @@ async function measureWithDeadNode(watch: ClusterWatch, clock: PacedClock, serve
     const now = clock.now()
     for (const view of Object.values(watch.views().views)) {
       if (view.node === 'pve5') continue
-      for (const { at } of [view.status, view.resources, view.ha].filter((read) => read !== undefined)) {
+      for (const { at } of [view.status, view.resources, view.ha].filter((reading) => reading !== undefined)) {
         oldestMs = Math.max(oldestMs, elapsedMs(at, now))
       }
     }
@@ -162,7 +168,7 @@ function requestTotals(watch: ClusterWatch): { readonly calls: number; readonly 
 }
 
 /** Returns the size of the live heap after a garbage collection. */
-function heapMb(): number {
+function measureHeapMb(): number {
   collectGarbage()
   return process.memoryUsage().heapUsed / 1024 / 1024
 }
@@ -175,6 +181,6 @@ async function startServer(): Promise<Server> {
   const program = fileURLToPath(new URL('./proxmox-server.ts', import.meta.url))
   const args = [program, String(Math.round(5_000 / CLOCK_SPEEDUP))]
   const child = spawn(process.execPath, args, { stdio: ['pipe', 'pipe', 'inherit'] })
-  const [said] = await once(child.stdout, 'data')
-  return { child, ports: String(said).trim().split(' ').map(Number) }
+  const [output] = await once(child.stdout, 'data')
+  return { child, ports: String(output).trim().split(' ').map(Number) }
 }

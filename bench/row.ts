@@ -19,17 +19,25 @@ export type BenchModule = () => Promise<readonly (BenchRow | BenchSkip)[]>
 type Measurement = Pick<BenchRow, 'name' | 'ours' | 'peer' | 'unit'>
 
 /** Returns a row that has no limit. */
-export function rowWithoutLimit(figures: Measurement): BenchRow {
-  return { ...figures, ratio: figures.ours / figures.peer, limit: 'none', ok: true }
+export function rowWithoutLimit(measurement: Measurement): BenchRow {
+  return { ...measurement, ratio: measurement.ours / measurement.peer, limit: 'none', ok: true }
 }
 
 /** Returns a result row that passes if the measurement is at most `times` the baseline. */
-export function rowWithMaxRatio(times: number, figures: Measurement): BenchRow {
-  return { ...rowWithoutLimit(figures), limit: `<= ${times} x`, ok: figures.ours <= times * figures.peer }
+export function rowWithMaxRatio(maxRatio: number, measurement: Measurement): BenchRow {
+  return {
+    ...rowWithoutLimit(measurement),
+    limit: `<= ${maxRatio} x`,
+    ok: measurement.ours <= maxRatio * measurement.peer,
+  }
 }
 
-export function rowWithMinRatio(times: number, figures: Measurement): BenchRow {
-  return { ...rowWithoutLimit(figures), limit: `>= ${times} x`, ok: figures.ours >= times * figures.peer }
+export function rowWithMinRatio(minRatio: number, measurement: Measurement): BenchRow {
+  return {
+    ...rowWithoutLimit(measurement),
+    limit: `>= ${minRatio} x`,
+    ok: measurement.ours >= minRatio * measurement.peer,
+  }
 }
 
 /**
@@ -38,7 +46,11 @@ export function rowWithMinRatio(times: number, figures: Measurement): BenchRow {
  */
 export function rowWithAbsoluteLimit(
   max: number,
-  { peer = max, ...figures }: Omit<Measurement, 'peer'> & { peer?: number },
+  { peer = max, ...measurement }: Omit<Measurement, 'peer'> & { peer?: number },
 ): BenchRow {
-  return { ...rowWithoutLimit({ ...figures, peer }), limit: `${max} ${figures.unit}`, ok: figures.ours <= max }
+  return {
+    ...rowWithoutLimit({ ...measurement, peer }),
+    limit: `${max} ${measurement.unit}`,
+    ok: measurement.ours <= max,
+  }
 }

@@ -4,7 +4,7 @@ import { join } from 'node:path'
 import { DatabaseSync } from 'node:sqlite'
 import type { PowerOperation } from '../src/core/state/features/power.ts'
 import { openStore } from '../src/store/open.ts'
-import { operation, sampleEvent } from '../src/store/samples.ts'
+import { sampleEvent, samplePowerOperation } from '../src/store/samples.ts'
 import { calibratedRow } from './calibration.ts'
 import { medianPair } from './median.ts'
 import { type BenchRow, rowWithMinRatio } from './row.ts'
@@ -22,10 +22,10 @@ const MAX_OPEN_MS = 500
 const now = () => ({ wallMs: Date.now(), bootId: 'bench', monoMs: performance.now() })
 
 /** Returns how many calls of `act` complete per second. */
-function callsPerSecond(act: (index: number) => void): number {
-  const started = performance.now()
-  for (let index = 0; index < COMMITS; index += 1) act(index)
-  return (COMMITS * 1_000) / (performance.now() - started)
+function measureCallsPerSecond(task: (index: number) => void): number {
+  const startMs = performance.now()
+  for (let index = 0; index < COMMITS; index += 1) task(index)
+  return (COMMITS * 1_000) / (performance.now() - startMs)
 }
 
 function createPlainInserter(directory: string): (index: number) => void {
@@ -33,7 +33,7 @@ function createPlainInserter(directory: string): (index: number) => void {
   database.exec('pragma locking_mode = exclusive; pragma journal_mode = wal; pragma synchronous = full')
   database.exec('create table row (key text primary key, value text)')
   const insert = database.prepare('insert or replace into row values (?, ?)')
-  const value = JSON.stringify(operation)
+  const value = JSON.stringify(samplePowerOperation)
   return (index) => insert.run(`i${index % 50}`, value)
 }
 
@@ -42,29 +42,29 @@ function createStoreCommitter(directory: string): {
   fill: () => void
   close: () => void
 } {
-  const opening = openStore({ directory, now })
-  if (!opening.ok) throw new Error(opening.sentence)
-  const { store } = opening
-  const put = (changes: Parameters<typeof store.commit>[0], events: Parameters<typeof store.commit>[1]) => {
+  const result = openStore({ directory, now })
+  if (!result.ok) throw new Error(result.sentence)
+  const { store } = result
+  const commitOrThrow = (changes: Parameters<typeof store.commit>[0], events: Parameters<typeof store.commit>[1]) => {
     const outcome = store.commit(changes, events)
     if (!outcome.ok) throw new Error(outcome.sentence)
   }
   return {
     commit(index) {
       const key = `i${index % 50}`
-      const value: PowerOperation = { ...operation, id: key }
+      const value: PowerOperation = { ...samplePowerOperation, id: key }
       const host = { host: 'pve1', cycleTimes: [] }
       const changes = [
         { collection: 'operations', key, value },
         { collection: 'hosts', key: 'pve1', value: host },
       ] as const
-      put(changes, [sampleEvent('A power cycle of pve1 is planned; nothing has been switched yet.')])
+      commitOrThrow(changes, [sampleEvent('A power cycle of pve1 is planned; nothing has been switched yet.')])
     },
     fill() {
       const batch = Array.from({ length: 5_000 }, () =>
         sampleEvent('pve1 did not answer this round: 2 of 3 failures so far.'),
       )
-      for (let count = 0; count < EVENTS; count += batch.length) put([], batch)
+      for (let count = 0; count < EVENTS; count += batch.length) commitOrThrow([], batch)
     },
     close: () => store.close(),
   }
@@ -74,15 +74,15 @@ function createStoreCommitter(directory: string): {
 export function benchStore(): BenchRow[] {
   const directory = mkdtempSync(join(tmpdir(), 'bench-store-'))
   try {
-    const bare = createPlainInserter(directory)
-    const engine = createStoreCommitter(join(directory, 'state'))
+    const insertRow = createPlainInserter(directory)
+    const committer = createStoreCommitter(join(directory, 'state'))
     const rounds = Array.from({ length: ROUNDS }, () => ({
-      ours: callsPerSecond(engine.commit),
-      peer: callsPerSecond(bare),
+      ours: measureCallsPerSecond(committer.commit),
+      peer: measureCallsPerSecond(insertRow),
     }))
     const { ours, peer } = medianPair(rounds)
-    engine.fill()
-    engine.close()
+    committer.fill()
+    committer.close()
     return [
       rowWithMinRatio(MIN_RATE_RATIO, {
         name: 'engine commits, on disk (peer: one bare SQLite row)',
@@ -102,10 +102,10 @@ export function benchStore(): BenchRow[] {
  * after a restart.
  */
 function measureStoreOpen(directory: string): BenchRow {
-  const started = performance.now()
-  const opening = openStore({ directory, now })
-  const ours = performance.now() - started
-  if (!opening.ok) throw new Error(opening.sentence)
-  opening.store.close()
+  const startMs = performance.now()
+  const result = openStore({ directory, now })
+  const ours = performance.now() - startMs
+  if (!result.ok) throw new Error(result.sentence)
+  result.store.close()
   return calibratedRow(`opening and checking a state with ${EVENTS.toLocaleString('en')} events`, ours, MAX_OPEN_MS)
 }

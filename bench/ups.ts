@@ -7,7 +7,7 @@ import { LAB_UPSD_USER } from '../src/lab/servers/index.ts'
 import { InProcess } from '../test/e2e/site/in-process.ts'
 import { LabSite, smallLab } from '../test/e2e/site/lab-site.ts'
 import { calibratedRow } from './calibration.ts'
-import { cpuSeconds } from './cpu.ts'
+import { readCpuSeconds } from './cpu.ts'
 import { median } from './median.ts'
 import { type BenchRow, rowWithMaxRatio } from './row.ts'
 
@@ -35,38 +35,38 @@ async function measureDetectionLatency(): Promise<readonly BenchRow[]> {
   const units = [{ name: 'ups', server: upsd?.address, port: upsd?.port }]
   // The long debounce time keeps the watchdog from reacting to the short power failures in this benchmark.
   site.configure((configuration) => ({ ...configuration, ups: { units, debounce: '10m' } }))
-  const running = await InProcess.start(site, new SystemClock())
+  const instance = await InProcess.start(site, new SystemClock())
   try {
-    await running.seesAllUp()
-    const polled = await timePowerFailures(site, running, () => {})
+    await instance.seesAllUp()
+    const pollLatencies = await timePowerFailures(site, instance, () => {})
     // Trigger an immediate poll, as the `ups notify` command does when upsmon runs it as NOTIFYCMD.
-    const notified = await timePowerFailures(site, running, () => running.daemon.upsControl()?.look())
+    const notifyLatencies = await timePowerFailures(site, instance, () => instance.daemon.upsControl()?.inspect())
     return [
-      latencyRow('a UPS on battery is reported, by poll, slowest', Math.max(...polled)),
-      latencyRow('by poll, median', median(polled)),
-      latencyRow('by a notification, slowest', Math.max(...notified)),
+      latencyRow('a UPS on battery is reported, by poll, slowest', Math.max(...pollLatencies)),
+      latencyRow('by poll, median', median(pollLatencies)),
+      latencyRow('by a notification, slowest', Math.max(...notifyLatencies)),
     ]
   } finally {
-    await running.stop()
+    await instance.stop()
     await site.close()
   }
 }
 
-async function timePowerFailures(site: LabSite, running: InProcess, notify: () => void): Promise<number[]> {
-  const took: number[] = []
+async function timePowerFailures(site: LabSite, instance: InProcess, notify: () => void): Promise<number[]> {
+  const latencies: number[] = []
   for (let run = 0; run < RUNS; run += 1) {
     // Each failure starts at a different point between two polls.
     await sleep((run * POLL_MS) / RUNS)
-    running.reported.length = 0
-    const beganMs = performance.now()
+    instance.reported.length = 0
+    const startMs = performance.now()
     await site.lab.act({ kind: 'mains-off' })
     notify()
-    await running.reports('ups-on-battery')
-    took.push(performance.now() - beganMs)
+    await instance.reports('ups-on-battery')
+    latencies.push(performance.now() - startMs)
     await site.lab.act({ kind: 'mains-on' })
-    await running.reports('ups-on-mains')
+    await instance.reports('ups-on-mains')
   }
-  return took
+  return latencies
 }
 
 function latencyRow(name: string, ours: number): BenchRow {
@@ -88,10 +88,10 @@ async function measurePollingCpu(): Promise<BenchRow> {
     },
   )
   try {
-    const [printed] = (await once(child.stdout as NonNullable<ChildProcess['stdout']>, 'data')) as [Buffer]
-    const port = Number(printed.toString())
-    const without = await measureDaemonCpu(undefined)
-    const ours = (await measureDaemonCpu(port)) - without
+    const [output] = (await once(child.stdout as NonNullable<ChildProcess['stdout']>, 'data')) as [Buffer]
+    const port = Number(output.toString())
+    const baselineSeconds = await measureDaemonCpu(undefined)
+    const ours = (await measureDaemonCpu(port)) - baselineSeconds
     return calibratedRow(
       `one second of polling ${UPS_COUNT} UPSes`,
       (ours * 1e6) / MEASUREMENT_MS,
@@ -116,15 +116,15 @@ async function measureDaemonCpu(port: number | undefined): Promise<number> {
     }))
     site.configure((configuration) => ({ ...configuration, ups: { units } }))
   }
-  const running = await InProcess.start(site, new SystemClock())
+  const instance = await InProcess.start(site, new SystemClock())
   try {
-    await running.seesAllUp()
+    await instance.seesAllUp()
     await sleep(3_000)
-    const before = cpuSeconds().own
+    const before = readCpuSeconds().own
     await sleep(MEASUREMENT_MS)
-    return cpuSeconds().own - before
+    return readCpuSeconds().own - before
   } finally {
-    await running.stop()
+    await instance.stop()
     await site.close()
   }
 }

@@ -31,8 +31,9 @@ function findEntryPoints(): Readonly<Record<string, string>> {
       ])
     })
   const programs = Object.fromEntries(found)
-  const hidden = found.find(([name = '', path]) => programs[name] !== path)
-  if (hidden) throw new Error(`${hidden[1]} has the name of another program, and dist/ is flat. Rename one of them.`)
+  const duplicate = found.find(([name = '', path]) => programs[name] !== path)
+  if (duplicate)
+    throw new Error(`${duplicate[1]} has the name of another program, and dist/ is flat. Rename one of them.`)
   return programs
 }
 
@@ -51,7 +52,7 @@ const rewriteEntryPointUrls: Plugin = {
  * Latin-1. The escapes are equivalent in strings, templates and patterns, and keep the line numbers of the source map.
  */
 function escapeNonAscii(code: string): string {
-  return code.replace(/[^\0-\x7f]/g, (letter) => `\\u${letter.charCodeAt(0).toString(16).padStart(4, '0')}`)
+  return code.replace(/[^\0-\x7f]/g, (char) => `\\u${char.charCodeAt(0).toString(16).padStart(4, '0')}`)
 }
 
 /**
@@ -60,8 +61,8 @@ function escapeNonAscii(code: string): string {
  */
 function inlineBuiltinImports(code: string): string {
   return code.replace(/^import (\w+|\{[^}]*\}) from "(node:[\w/]+)";$/gm, (_, names: string, module: string) => {
-    const taken = names.replaceAll(' as ', ': ')
-    return `const ${taken} = globalThis.process.getBuiltinModule("${module}");`
+    const bindings = names.replaceAll(' as ', ': ')
+    return `const ${bindings} = globalThis.process.getBuiltinModule("${module}");`
   })
 }
 

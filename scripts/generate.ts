@@ -4,22 +4,22 @@
 import { mkdirSync, writeFileSync } from 'node:fs'
 import { dirname } from 'node:path'
 import { fileURLToPath } from 'node:url'
-import { generatedFiles } from '../src/app/configuration/texts.ts'
+import { renderGeneratedFiles } from '../src/app/configuration/render.ts'
 import { generatedDocuments } from '../src/cli/documents.ts'
-import { clusterRules } from './cluster-rules.ts'
+import { generateClusterRules } from './cluster-rules.ts'
 import { generatedDashboards } from './grafana/files.ts'
 import { generateHoldsDoc } from './holds-page.ts'
-import { prometheusRule } from './prometheus-rule.ts'
+import { generatePrometheusRule } from './prometheus-rule.ts'
 
 const root = fileURLToPath(new URL('..', import.meta.url))
 
 for (const [path, content] of Object.entries({
-  ...generatedFiles(),
+  ...renderGeneratedFiles(),
   ...generatedDocuments(),
   ...generatedDashboards(),
   ...generateHoldsDoc(),
-  ...clusterRules(),
-  ...prometheusRule(),
+  ...generateClusterRules(),
+  ...generatePrometheusRule(),
 })) {
   mkdirSync(dirname(`${root}${path}`), { recursive: true })
   writeFileSync(`${root}${path}`, content)

@@ -1,20 +1,20 @@
-import { HOLD_REASONS, HOLDS } from '../src/core/actions/holds.ts'
-import type { HoldRule } from '../src/core/actions/holds-rules.ts'
+import type { HoldRule } from '../src/core/actions/hold-rules.ts'
+import { HOLD_REASONS, HOLD_RULES_BY_PURPOSE } from '../src/core/actions/holds.ts'
 
 /** Generates docs/holds.md, which lists the conditions that block each action. */
 export function generateHoldsDoc(): Readonly<Record<string, string>> {
   const notes: string[] = []
-  const cell = (rules: readonly HoldRule[]) =>
+  const formatRules = (rules: readonly HoldRule[]) =>
     rules.map(({ code, when }) => {
       if (!notes.includes(when)) notes.push(when)
       return `\`${code}\` (${notes.indexOf(when) + 1})`
     })
-  const rows = Object.values(HOLDS).map((row) => [
+  const rows = Object.values(HOLD_RULES_BY_PURPOSE).map((row) => [
     row.what,
-    ...HOLD_REASONS.map((reason) => cell(row[reason]).join(', ') || '-'),
+    ...HOLD_REASONS.map((reason) => formatRules(row[reason]).join(', ') || '-'),
   ])
-  const head = ['action', ...HOLD_REASONS.map((reason) => (reason === 'work' ? 'other work' : reason))]
-  const table = [head, head.map(() => '---'), ...rows].map((cells) => `| ${cells.join(' | ')} |`)
+  const header = ['action', ...HOLD_REASONS.map((reason) => (reason === 'work' ? 'other work' : reason))]
+  const table = [header, header.map(() => '---'), ...rows].map((cells) => `| ${cells.join(' | ')} |`)
   return {
     'docs/holds.md': `# What holds an action back
 

@@ -17,8 +17,8 @@ import { tmpdir } from 'node:os'
 import { dirname, join } from 'node:path'
 import { fileURLToPath } from 'node:url'
 import { parseArgs } from 'node:util'
-import { buildNodeDeb, PACKAGE } from '../src/clients/ssh/node-package/deb.ts'
-import { debFiles, type PackageFile } from './package/deb-files.ts'
+import { buildNodeDeb, NODE_PACKAGE_NAME } from '../src/clients/ssh/node-package/deb.ts'
+import { listDebFiles, type PackageFile } from './package/deb-files.ts'
 
 const root = fileURLToPath(new URL('..', import.meta.url))
 const ARCHITECTURES = { amd64: 'x64', arm64: 'arm64' } as const
@@ -56,9 +56,9 @@ function sourceDate(): Date {
   return seconds === '' ? statSync(join(root, 'package.json')).mtime : new Date(Number(seconds) * 1000)
 }
 
-function writeFiles(stage: string, files: readonly PackageFile[]): void {
+function writeFiles(stagingDir: string, files: readonly PackageFile[]): void {
   for (const file of files) {
-    const path = join(stage, file.path)
+    const path = join(stagingDir, file.path)
     mkdirSync(dirname(path), { recursive: true })
     if ('link' in file) symlinkSync(file.link, path)
     else writeFileSync(path, file.content)
@@ -67,28 +67,30 @@ function writeFiles(stage: string, files: readonly PackageFile[]): void {
 }
 
 function writeControlFiles(
-  stage: string,
+  stagingDir: string,
   files: readonly PackageFile[],
   fields: Readonly<Record<string, string>>,
 ): void {
-  const source = (name: string) => readFileSync(join(root, 'deploy/debian', name), 'utf8')
-  const contents = files.filter((file) => 'content' in file)
-  const kilobytes = contents.reduce((sum, { content }) => sum + Math.ceil(Buffer.byteLength(content) / 1024), 0)
-  const all: Readonly<Record<string, string>> = { ...fields, INSTALLED_SIZE: String(kilobytes) }
-  const sums = contents.map(({ path, content }) => `${createHash('md5').update(content).digest('hex')}  ${path}\n`)
-  writeFiles(join(stage, 'DEBIAN'), [
+  const readTemplate = (name: string) => readFileSync(join(root, 'deploy/debian', name), 'utf8')
+  const regularFiles = files.filter((file) => 'content' in file)
+  const kilobytes = regularFiles.reduce((sum, { content }) => sum + Math.ceil(Buffer.byteLength(content) / 1024), 0)
+  const substitutions: Readonly<Record<string, string>> = { ...fields, INSTALLED_SIZE: String(kilobytes) }
+  const checksums = regularFiles.map(
+    ({ path, content }) => `${createHash('md5').update(content).digest('hex')}  ${path}\n`,
+  )
+  writeFiles(join(stagingDir, 'DEBIAN'), [
     {
       path: 'control',
-      content: source('control').replaceAll(/@(\w+)@/g, (_, name: string) => all[name] ?? ''),
+      content: readTemplate('control').replaceAll(/@(\w+)@/g, (_, name: string) => substitutions[name] ?? ''),
       mode: 0o644,
     },
-    { path: 'md5sums', content: sums.join(''), mode: 0o644 },
+    { path: 'md5sums', content: checksums.join(''), mode: 0o644 },
     {
       path: 'conffiles',
-      content: contents.flatMap(({ path }) => (path.startsWith('etc/') ? `/${path}\n` : [])).join(''),
+      content: regularFiles.flatMap(({ path }) => (path.startsWith('etc/') ? `/${path}\n` : [])).join(''),
       mode: 0o644,
     },
-    ...['postinst', 'prerm', 'postrm'].map((path) => ({ path, content: source(path), mode: 0o755 })),
+    ...['postinst', 'prerm', 'postrm'].map((path) => ({ path, content: readTemplate(path), mode: 0o755 })),
   ])
 }
 
@@ -99,36 +101,36 @@ function buildPackage(
   output: string,
   isQuick: boolean,
 ): string {
-  const stage = mkdtempSync(join(tmpdir(), 'proxmox-watchdog-deb-'))
+  const stagingDir = mkdtempSync(join(tmpdir(), 'proxmox-watchdog-deb-'))
   try {
     // The build goes to a temporary directory, so that it does not conflict with an existing dist/.
-    execFileSync(process.execPath, [join(root, 'scripts/build.ts'), `${stage}.built`], {
+    execFileSync(process.execPath, [join(root, 'scripts/build.ts'), `${stagingDir}.built`], {
       stdio: ['ignore', 'ignore', 'inherit'],
     })
-    const files = debFiles({
+    const files = listDebFiles({
       root,
-      built: `${stage}.built`,
+      buildDirectory: `${stagingDir}.built`,
       cpu: ARCHITECTURES[architecture],
       version,
       date,
       maintainer,
     })
-    writeFiles(stage, files)
-    writeControlFiles(stage, files, { VERSION: version, ARCHITECTURE: architecture, MAINTAINER: maintainer })
+    writeFiles(stagingDir, files)
+    writeControlFiles(stagingDir, files, { VERSION: version, ARCHITECTURE: architecture, MAINTAINER: maintainer })
     // Set directory permissions explicitly, because they would otherwise depend on the umask.
-    for (const entry of readdirSync(stage, { recursive: true, withFileTypes: true })) {
+    for (const entry of readdirSync(stagingDir, { recursive: true, withFileTypes: true })) {
       if (entry.isDirectory()) chmodSync(join(entry.parentPath, entry.name), 0o755)
     }
-    chmodSync(stage, 0o755)
+    chmodSync(stagingDir, 0o755)
     const file = join(output, `proxmox-watchdog_${version}_${architecture}.deb`)
     const compression = isQuick ? ['-Zgzip', '-z1'] : ['-Zxz']
-    execFileSync('dpkg-deb', ['--root-owner-group', ...compression, '--build', stage, file], {
+    execFileSync('dpkg-deb', ['--root-owner-group', ...compression, '--build', stagingDir, file], {
       stdio: ['ignore', 'ignore', 'inherit'],
       env: { ...process.env, SOURCE_DATE_EPOCH: String(date.getTime() / 1000), DPKG_DEB_THREADS_MAX: '2' },
     })
     return file
   } finally {
-    for (const path of [stage, `${stage}.built`]) rmSync(path, { recursive: true, force: true })
+    for (const path of [stagingDir, `${stagingDir}.built`]) rmSync(path, { recursive: true, force: true })
   }
 }
 
@@ -137,9 +139,9 @@ function main(): number {
     allowPositionals: true,
     options: { version: { type: 'string' }, output: { type: 'string' }, quick: { type: 'boolean', default: false } },
   })
-  const unknown = positionals.find((word) => word !== 'node' && !Object.hasOwn(ARCHITECTURES, word))
-  if (unknown !== undefined) {
-    console.error(`The architecture ${unknown} is not supported.\n${USAGE}`)
+  const unknownArchitecture = positionals.find((arg) => arg !== 'node' && !Object.hasOwn(ARCHITECTURES, arg))
+  if (unknownArchitecture !== undefined) {
+    console.error(`The architecture ${unknownArchitecture} is not supported.\n${USAGE}`)
     return 64
   }
   if (spawnSync('dpkg-deb', ['--version']).status !== 0) {
@@ -156,15 +158,15 @@ function main(): number {
   }
   const output = values.output ?? join(root, 'packages')
   mkdirSync(output, { recursive: true })
-  const own: Architecture = process.arch === 'arm64' ? 'arm64' : 'amd64'
-  const named = positionals.filter((word) => word !== 'node') as Architecture[]
-  for (const architecture of positionals.length > 0 ? named : [own]) {
+  const hostArchitecture: Architecture = process.arch === 'arm64' ? 'arm64' : 'amd64'
+  const requestedArchitectures = positionals.filter((arg) => arg !== 'node') as Architecture[]
+  for (const architecture of positionals.length > 0 ? requestedArchitectures : [hostArchitecture]) {
     const file = buildPackage(architecture, version, date, output, values.quick)
     console.log(`${file} (${Math.round(statSync(file).size / 1e6)} MB)`)
   }
-  const forNodes = join(output, `${PACKAGE}_${version}_all.deb`)
-  writeFileSync(forNodes, buildNodeDeb(version, date, maintainer))
-  console.log(`${forNodes} (${Math.round(statSync(forNodes).size / 1e3)} kB)`)
+  const nodePackagePath = join(output, `${NODE_PACKAGE_NAME}_${version}_all.deb`)
+  writeFileSync(nodePackagePath, buildNodeDeb(version, date, maintainer))
+  console.log(`${nodePackagePath} (${Math.round(statSync(nodePackagePath).size / 1e3)} kB)`)
   return 0
 }
 

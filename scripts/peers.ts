@@ -22,11 +22,12 @@ export async function installPeers(report: (line: string) => void): Promise<void
   const reasons: Record<string, string> = {}
   // The programs are unpacked one at a time, because they share one download directory and one package cache.
   for (const recipe of RECIPES) {
-    const isUnpacked = recipe.ownRoot === true || recipe.alwaysUnpacked === true || process.env.PEERS_UNPACK === '1'
-    const installed = isUnpacked ? undefined : findInstalled(recipe.name)
-    const found: PeerLocation = installed
-      ? { path: installed }
-      : recipe.ownRoot && process.getuid?.() !== 0
+    const mustUnpack =
+      recipe.needsRootFilesystem === true || recipe.alwaysUnpacked === true || process.env.PEERS_UNPACK === '1'
+    const installedPath = mustUnpack ? undefined : findInstalled(recipe.name)
+    const found: PeerLocation = installedPath
+      ? { path: installedPath }
+      : recipe.needsRootFilesystem && process.getuid?.() !== 0
         ? { reason: 'only root can run a separate Debian system' }
         : await unpackRecipe(recipe, CACHE_DIR, apt, signal, report)
     for (const name of [recipe.name, ...(recipe.also ?? [])]) {
@@ -39,9 +40,9 @@ export async function installPeers(report: (line: string) => void): Promise<void
       report(`test peers: no ${recipe.name}, its tests will be skipped: ${found.reason}`)
     }
   }
-  const draft = join(CACHE_DIR, `peers.json.${process.pid}`)
-  writeFileSync(draft, `${JSON.stringify({ ...paths, reasons }, null, 2)}\n`)
-  renameSync(draft, join(CACHE_DIR, 'peers.json'))
+  const tempFile = join(CACHE_DIR, `peers.json.${process.pid}`)
+  writeFileSync(tempFile, `${JSON.stringify({ ...paths, reasons }, null, 2)}\n`)
+  renameSync(tempFile, join(CACHE_DIR, 'peers.json'))
 }
 
 function findInstalled(name: string): string | undefined {

@@ -8,23 +8,23 @@ const root = fileURLToPath(new URL('..', import.meta.url))
 const { env } = process
 
 /** `npm install` in a clone needs no build, because the program runs from source there. */
-const isAtHome =
+const isLocalInstall =
   ['install', 'ci'].includes(env.npm_command) &&
   env.npm_config_global !== 'true' &&
   root === join(env.npm_config_local_prefix ?? '', '/')
 
 /** Whether this is a temporary clone that npm packs and then deletes. */
-const isPassing = /\/_cacache\/tmp\/git-clone/.test(root)
+const isTemporaryClone = /\/_cacache\/tmp\/git-clone/.test(root)
 
 // npm also runs this script while it installs the dependencies of its clone. The build is needed only once, before
 // packing.
-if (env._PACOTE_NO_PREPARE_ === undefined && !isAtHome) await prepare()
+if (env._PACOTE_NO_PREPARE_ === undefined && !isLocalInstall) await prepare()
 
 async function prepare() {
-  const wasLinked = isPassing && env.npm_config_global === 'true' && unlinkFromGlobal()
+  const wasLinked = isTemporaryClone && env.npm_config_global === 'true' && unlinkFromGlobal()
   await import('./setup.mjs')
   if (process.exitCode) return
-  if (wasLinked) packNode()
+  if (wasLinked) bundleNodeBinary()
   const { status } = spawnSync(join(root, 'bin/node'), [join(root, 'scripts/build.ts')], { stdio: 'inherit' })
   process.exitCode = status ?? 1
 }
@@ -35,11 +35,14 @@ async function prepare() {
  * the global package directory (github.com/npm/cli/issues/6984).
  */
 function unlinkFromGlobal() {
-  const place = join(env.npm_config_global_prefix ?? env.npm_config_prefix ?? '', 'lib/node_modules/proxmox-watchdog')
-  const isLink = lstatSync(place, { throwIfNoEntry: false })?.isSymbolicLink() ?? false
-  if (!isLink || realpathSync(place) !== realpathSync(root)) return false
-  rmSync(place)
-  mkdirSync(place)
+  const globalPath = join(
+    env.npm_config_global_prefix ?? env.npm_config_prefix ?? '',
+    'lib/node_modules/proxmox-watchdog',
+  )
+  const isLink = lstatSync(globalPath, { throwIfNoEntry: false })?.isSymbolicLink() ?? false
+  if (!isLink || realpathSync(globalPath) !== realpathSync(root)) return false
+  rmSync(globalPath)
+  mkdirSync(globalPath)
   return true
 }
 
@@ -47,8 +50,8 @@ function unlinkFromGlobal() {
  * Copies the Node binary into the package, because the dependencies that npm installed in its temporary clone are
  * deleted together with that clone.
  */
-function packNode() {
+function bundleNodeBinary() {
   const modules = join(root, 'node_modules')
-  const brought = readdirSync(modules).find((name) => name.startsWith('node-linux-'))
-  if (brought !== undefined) cpSync(join(modules, brought, 'bin/node'), join(root, 'bin/node-here'))
+  const nodePackage = readdirSync(modules).find((name) => name.startsWith('node-linux-'))
+  if (nodePackage !== undefined) cpSync(join(modules, nodePackage, 'bin/node'), join(root, 'bin/node-here'))
 }

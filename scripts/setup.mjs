@@ -7,15 +7,15 @@ import { constants } from 'node:os'
 import { fileURLToPath } from 'node:url'
 
 const root = fileURLToPath(new URL('..', import.meta.url))
-const stamp = `${root}node_modules/.lock-installed`
+const stampFile = `${root}node_modules/.lock-installed`
 const lock = readFileSync(`${root}package-lock.json`, 'utf8')
-const wanted = createHash('sha256').update(lock).update(process.arch).digest('hex')
+const lockHash = createHash('sha256').update(lock).update(process.arch).digest('hex')
 
 /**
  * These flags override the settings inherited from `npm install -g` of a git URL, which would install elsewhere or omit
  * packages.
  */
-const HERE_AND_WHOLE = [
+const LOCAL_INSTALL_FLAGS = [
   '--no-global',
   `--prefix=${root}`,
   '--include=dev',
@@ -24,19 +24,20 @@ const HERE_AND_WHOLE = [
   '--no-audit',
 ]
 
-const isInstalled = existsSync(stamp) && readFileSync(stamp, 'utf8') === wanted && missingPrograms().length === 0
+const isInstalled =
+  existsSync(stampFile) && readFileSync(stampFile, 'utf8') === lockHash && findMissingPackages().length === 0
 if (!isInstalled) process.exitCode = await install()
 
 /**
  * Returns the platform-specific packages that are missing, such as Node. npm treats them as optional, so it reports
  * success even if their download failed or was interrupted.
  */
-function missingPrograms() {
-  const ownLibc = process.report.getReport().header.glibcVersionRuntime === undefined ? 'musl' : 'glibc'
+function findMissingPackages() {
+  const hostLibc = process.report.getReport().header.glibcVersionRuntime === undefined ? 'musl' : 'glibc'
   const has = (values, value) => [values].flat().includes(value)
   return Object.entries(JSON.parse(lock).packages)
     .filter(
-      ([, { os, cpu, libc = ownLibc }]) => has(os, process.platform) && has(cpu, process.arch) && has(libc, ownLibc),
+      ([, { os, cpu, libc = hostLibc }]) => has(os, process.platform) && has(cpu, process.arch) && has(libc, hostLibc),
     )
     .filter(([path]) => !existsSync(`${root}${path}/package.json`))
     .map(([path]) => path.replace('node_modules/', ''))
@@ -45,7 +46,7 @@ function missingPrograms() {
 /** Runs `npm ci` and returns the exit code. It waits for npm even if interrupted, so that no process is left behind. */
 async function install() {
   console.error('Setting up: installing the locked dependencies. This is done once.')
-  const npm = spawn('npm', ['ci', ...HERE_AND_WHOLE, '--ignore-scripts', '--loglevel=error'], {
+  const npm = spawn('npm', ['ci', ...LOCAL_INSTALL_FLAGS, '--ignore-scripts', '--loglevel=error'], {
     cwd: root,
     stdio: ['ignore', 2, 2],
   })
@@ -58,7 +59,7 @@ async function install() {
       if (signal !== 'SIGINT' || !process.stdin.isTTY) npm.kill(signal)
     })
   }
-  const ended = await new Promise((resolve) => {
+  const failureReason = await new Promise((resolve) => {
     npm.once('error', (error) => resolve(error.message))
     npm.once('close', (code, signal) => resolve(code === 0 ? undefined : (signal ?? `exit code ${code}`)))
   })
@@ -66,19 +67,19 @@ async function install() {
     console.error('Setup did not finish. Run the same command to try again.')
     return 128 + constants.signals[interruptedBy]
   }
-  if (ended !== undefined) {
+  if (failureReason !== undefined) {
     console.error(
-      `Setup failed: 'npm ci' ended with ${ended}. Check the network and the lines above, then run the same command again.`,
+      `Setup failed: 'npm ci' ended with ${failureReason}. Check the network and the lines above, then run the same command again.`,
     )
     return 1
   }
-  const missing = missingPrograms()
+  const missing = findMissingPackages()
   if (missing.length > 0) {
     console.error(
       `Setup failed: npm could not install ${missing.join(', ')}. Check the network and the free disk space, then run the same command again.`,
     )
     return 1
   }
-  writeFileSync(stamp, wanted)
+  writeFileSync(stampFile, lockHash)
   return 0
 }

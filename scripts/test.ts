@@ -6,8 +6,8 @@ import { fileURLToPath } from 'node:url'
 import { parseCLI } from 'vitest/node'
 import { installPeers } from './peers.ts'
 import { buildProgram } from './test/built-program.ts'
-import { DEEP_TEST_FILES, needsPeers, SUITE_VARIABLE, SUITES, testFiles } from './test/suites.ts'
-import { formatSummary, SUMMARY_FILE_VARIABLE, type Summary, type TestWithReason } from './test/summary.ts'
+import { DEEP_TEST_FILES, listTestFiles, needsPeers, SUITE_VARIABLE, SUITES } from './test/suites.ts'
+import { formatSummary, SUMMARY_FILE_VARIABLE, type TestRunSummary, type TestWithReason } from './test/summary.ts'
 
 /**
  * This script runs one test suite and prints a summary. The first argument names the suite, and the rest are passed to
@@ -21,7 +21,7 @@ let receivedSignal: (typeof forwardedSignals)[number] | undefined
  * These checks run in parallel before the quick suite, and count as one test each. tsc is single-threaded because more
  * threads would double its CPU time.
  */
-const CHECKS: Readonly<Record<string, readonly [string, ...string[]]>> = {
+const STATIC_CHECKS: Readonly<Record<string, readonly [string, ...string[]]>> = {
   'type check': ['tsc', '--singleThreaded'],
   'type check of the page': ['tsc', '--singleThreaded', '-p', 'src/web'],
   'type check of the browser tests': ['tsc', '--singleThreaded', '-p', 'test/page'],
@@ -45,30 +45,30 @@ function runTool(name: string, args: readonly string[], env: Record<string, stri
   }
   for (const signal of forwardedSignals) process.on(signal, forward)
   return new Promise((resolve) => {
-    const done = (ended: ToolResult) => {
+    const done = (result: ToolResult) => {
       for (const signal of forwardedSignals) process.off(signal, forward)
-      resolve(ended)
+      resolve(result)
     }
     child.once('error', (error) => done({ exitCode: 1, why: error.message }))
     child.once('close', (code, signal) => done({ exitCode: code ?? 1, why: signal ?? `exit code ${code}` }))
   })
 }
 
-async function runVitest(args: readonly string[], env: Record<string, string>): Promise<Summary> {
+async function runVitest(args: readonly string[], env: Record<string, string>): Promise<TestRunSummary> {
   const dir = mkdtempSync(join(tmpdir(), 'test-summary-'))
   const file = join(dir, 'summary.json')
   try {
     const reporters = ['--reporter=minimal', `--reporter=${join(root, 'scripts/test/reporter.ts')}`]
-    const ended = await runTool('vitest', ['run', ...reporters, ...args], { ...env, [SUMMARY_FILE_VARIABLE]: file })
+    const result = await runTool('vitest', ['run', ...reporters, ...args], { ...env, [SUMMARY_FILE_VARIABLE]: file })
     const summary = readSummary(file) ?? { passed: 0, failed: [], skipped: [] }
-    if (ended.exitCode === 0 || summary.failed.length > 0) return summary
-    return { ...summary, failed: [{ name: 'vitest', why: `ended with ${ended.why}` }] }
+    if (result.exitCode === 0 || summary.failed.length > 0) return summary
+    return { ...summary, failed: [{ name: 'vitest', why: `ended with ${result.why}` }] }
   } finally {
     rmSync(dir, { recursive: true, force: true })
   }
 }
 
-function readSummary(file: string): Summary | undefined {
+function readSummary(file: string): TestRunSummary | undefined {
   try {
     return JSON.parse(readFileSync(file, 'utf8'))
   } catch {
@@ -82,19 +82,22 @@ for (const signal of forwardedSignals) {
   })
 }
 const [name, ...args] = process.argv.slice(2)
-const suite = SUITES.find((one) => one === name)
+const suite = SUITES.find((candidate) => candidate === name)
 if (suite === undefined) throw new Error(`The first argument must be one of ${SUITES.join(', ')}.`)
 const { filter: paths } = parseCLI(['vitest', 'run', ...args], { allowUnknownOptions: true })
 const runsWholeSuite = paths.length === 0
 // As in vitest, a path argument selects every file whose path contains it.
 const matchesPathFilter = (file: string) =>
   paths.some((path) => join(root, file).includes(path.replace(/^\.\/|:\d+$/g, '')))
-const files = runsWholeSuite ? testFiles(suite) : testFiles().filter(matchesPathFilter)
+const files = runsWholeSuite ? listTestFiles(suite) : listTestFiles().filter(matchesPathFilter)
 const isQuickSuite = runsWholeSuite && suite === 'quick'
 
-const checks = isQuickSuite ? Object.entries(CHECKS) : []
+const checks = isQuickSuite ? Object.entries(STATIC_CHECKS) : []
 if (checks.length > 0) console.log('Checking types and lint.')
-const checkResults = checks.map(async ([name, [program, ...words]]) => ({ name, ...(await runTool(program, words)) }))
+const checkResults = checks.map(async ([name, [program, ...programArgs]]) => ({
+  name,
+  ...(await runTool(program, programArgs)),
+}))
 if (!isQuickSuite && files.some(needsPeers)) await installPeers((line) => console.error(line))
 const failedChecks: TestWithReason[] = (await Promise.all(checkResults)).filter(({ exitCode }) => exitCode !== 0)
 // The program is built only if a whole suite is being run and the static checks have passed. Running from source is
@@ -106,7 +109,7 @@ const testResults = await runVitest(args, {
   BUILT_PROGRAM,
   [SUITE_VARIABLE]: runsWholeSuite ? suite : '',
 })
-const summary: Summary = {
+const summary: TestRunSummary = {
   passed: testResults.passed + checks.length - failedChecks.length,
   failed: [...failedChecks, ...testResults.failed],
   skipped: testResults.skipped,

@@ -1,11 +1,11 @@
 import { readFileSync } from 'node:fs'
 import { describe, expect, test } from 'vitest'
 import { generateHoldsDoc } from '../scripts/holds-page.ts'
-import { type ActionPurpose, HOLD_REASONS, HOLDS, holdsOn } from '../src/core/actions/holds.ts'
-import type { HoldTarget } from '../src/core/actions/holds-rules.ts'
+import type { HoldTarget } from '../src/core/actions/hold-rules.ts'
+import { type ActionPurpose, HOLD_REASONS, HOLD_RULES_BY_PURPOSE, listActiveHolds } from '../src/core/actions/holds.ts'
 import { decide } from '../src/core/decide.ts'
 import { decideWithMultipleInstances } from '../src/core/pair/decide.ts'
-import { makeRequest } from '../src/core/power/requests.ts'
+import { createRequest } from '../src/core/power/requests.ts'
 import { Draft } from '../src/core/state/draft.ts'
 import type { PowerRequest } from '../src/core/state/features/power.ts'
 import type { PowerOutage } from '../src/core/state/features/ups.ts'
@@ -14,7 +14,7 @@ import { NOON } from './faces/clock.ts'
 import { healthySiteState } from './faces/situation.ts'
 import { onBattery, outageOf, UPS } from './faces/ups-situation.ts'
 
-const PURPOSES = Object.keys(HOLDS) as ActionPurpose[]
+const PURPOSES = Object.keys(HOLD_RULES_BY_PURPOSE) as ActionPurpose[]
 const PVE2: HoldTarget = { cluster: 'home', node: 'pve2', host: 'pve2' }
 
 function edited(change: (draft: Draft) => void, state = healthySiteState()): State {
@@ -26,7 +26,7 @@ function edited(change: (draft: Draft) => void, state = healthySiteState()): Sta
 const ordered = (order: OperatorRequest) => decide(healthySiteState(), { kind: 'operator', order }, NOON).state
 const paused = (target: string) => ordered({ order: 'pause', target, by: 'anna', reason: 'a test' })
 const requested = (fields: Pick<PowerRequest, 'target' | 'purpose' | 'goal' | 'blocks'>) =>
-  edited((draft) => makeRequest(draft, { ...fields, by: 'anna', reason: 'a test', until: 'release' }))
+  edited((draft) => createRequest(draft, { ...fields, by: 'anna', reason: 'a test', until: 'release' }))
 const updated = (target: string) => requested({ target, purpose: 'update', goal: 'hands-off', blocks: ['recovery'] })
 const inDryRun = (state: State): State => ({ ...state, policy: { ...state.policy, mode: 'dry-run' } })
 
@@ -62,7 +62,7 @@ const POWER_FAILURE = {
   ...all('power-failure', ...GUESTS, 'guest-order', 'patching', 'proof-order'),
 }
 const ON_BATTERY = { ...POWER_FAILURE, ...all('ups-on-battery', ...CYCLES, 'switch-ups') }
-const diskFull = () => edited((draft) => draft.putRound({ storeOk: false }))
+const diskFull = () => edited((draft) => draft.updateProbeRound({ storeOk: false }))
 
 /** A purpose that a situation does not name must be free to act in it. */
 const SITUATIONS: [string, () => State, Expected, HoldTarget?][] = [
@@ -73,7 +73,7 @@ const SITUATIONS: [string, () => State, Expected, HoldTarget?][] = [
     diskFull,
     allBut('store-unavailable', 'power-stage', 'missed-start', 'guest-order', 'patching', 'arm-ha', 'order'),
   ],
-  ['the disk has filled up since the action was stored', diskFull, {}, { ...PVE2, stored: true }],
+  ['the disk has filled up since the action was stored', diskFull, {}, { ...PVE2, isCommitted: true }],
   ['all hosts are paused', () => paused('*'), PAUSED],
   ['the host is paused', () => paused('pve2'), PAUSED],
   ['another host is paused', () => paused('pve3'), {}],
@@ -146,7 +146,7 @@ const SITUATIONS: [string, () => State, Expected, HoldTarget?][] = [
   ['the mode is dry-run', () => inDryRun(healthySiteState()), DRY_RUN],
   [
     'dry-run is forced',
-    () => edited((draft) => draft.putMeta({ forcedDryRun: 'The state was lost.' })),
+    () => edited((draft) => draft.updateMeta({ forcedDryRun: 'The state was lost.' })),
     { ...DRY_RUN, 'power-stage': undefined },
   ],
 ]
@@ -155,7 +155,7 @@ describe.each(SITUATIONS)('if %s', (_, stateOf, expected, target = PVE2) => {
   test('exactly the expected purposes are held, each with its code', () => {
     const state = stateOf()
     const held = PURPOSES.flatMap((purpose) => {
-      const codes = holdsOn(state, purpose, target, NOON).map(({ code }) => code)
+      const codes = listActiveHolds(state, purpose, target, NOON).map(({ code }) => code)
       return codes.length === 0 ? [] : [[purpose, codes.join()]]
     })
     expect(Object.fromEntries(held)).toEqual(expected)
@@ -166,7 +166,7 @@ test('every rule in every cell of the table of holds applies in at least one sit
   const scenes = SITUATIONS.map(([, stateOf, , target = PVE2]) => ({ state: stateOf(), target }))
   const untested = PURPOSES.flatMap((purpose) =>
     HOLD_REASONS.flatMap((reason) =>
-      [...HOLDS[purpose][reason]]
+      [...HOLD_RULES_BY_PURPOSE[purpose][reason]]
         .filter(({ check }) => scenes.every(({ state, target }) => check(state, target, NOON) === undefined))
         .map(({ code }) => `${purpose}, ${reason}: ${code}`),
     ),
@@ -175,14 +175,14 @@ test('every rule in every cell of the table of holds applies in at least one sit
 })
 
 test('after a switch to dry-run the power failure plan finishes its stage, but begins no other', () => {
-  expect(holdsOn(inDryRun(onBattery(healthySiteState())), 'power-stage', PVE2, NOON)).toMatchObject([
+  expect(listActiveHolds(inDryRun(onBattery(healthySiteState())), 'power-stage', PVE2, NOON)).toMatchObject([
     { code: 'dry-run' },
   ])
-  expect(holdsOn(inDryRun(onBattery(healthySiteState())), 'power-failure', PVE2, NOON)).toEqual([])
+  expect(listActiveHolds(inDryRun(onBattery(healthySiteState())), 'power-failure', PVE2, NOON)).toEqual([])
 })
 
 test('an update stops for dry-run, and waits for a pause', () => {
-  const holds = holdsOn(inDryRun(paused('*')), 'update', PVE2, NOON)
+  const holds = listActiveHolds(inDryRun(paused('*')), 'update', PVE2, NOON)
   expect(holds.map(({ code, lasting }) => [code, lasting])).toEqual([
     ['paused', undefined],
     ['dry-run', true],

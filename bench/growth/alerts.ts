@@ -13,7 +13,7 @@ import { alertUpdate } from '../../src/store/alerts/samples.ts'
 import type { BenchModule } from '../row.ts'
 import { measureGrowth } from './measure.ts'
 
-const ALERT_SCALE = { of: 'alerts', usual: 500 }
+const ALERT_SCALE = { of: 'alerts', typicalCount: 500 }
 const ALERTS_PER_POST = 10
 const FIRST_PORT = 18_800
 
@@ -22,64 +22,64 @@ export const benchAlertScaling: BenchModule = async () => {
   const sink = await ChannelServer.open(new WebhookEmulator())
   sink.mode = 'reset'
   const directory = mkdtempSync(join(tmpdir(), 'bench-growing-alerts-'))
-  const states = new Map<number, string>()
+  const stateDirsByCount = new Map<number, string>()
   try {
-    const takenIn = await measureGrowth({
+    const acceptRow = await measureGrowth({
       ...ALERT_SCALE,
       name: 'taking alerts in, until each is queued',
       prepare: async (count, index) => {
-        const state = mkdtempSync(join(directory, 'state-'))
-        states.set(count, state)
-        const started = await startBenchDaemon(state, sink.url, index)
-        return { run: () => acceptAlerts(started, count), close: () => stopBenchDaemon(started) }
+        const stateDir = mkdtempSync(join(directory, 'state-'))
+        stateDirsByCount.set(count, stateDir)
+        const instance = await startBenchDaemon(stateDir, sink.url, index)
+        return { run: () => acceptAlerts(instance, count), close: () => stopBenchDaemon(instance) }
       },
     })
-    const begun = await measureGrowth({
+    const startupRow = await measureGrowth({
       ...ALERT_SCALE,
       name: 'start with alerts queued',
       prepare: (count, index) => {
-        const state = mkdtempSync(join(directory, 'state-'))
-        cpSync(states.get(count) as string, state, { recursive: true })
-        let started: StartedDaemon | undefined
+        const stateDir = mkdtempSync(join(directory, 'state-'))
+        cpSync(stateDirsByCount.get(count) as string, stateDir, { recursive: true })
+        let instance: StartedDaemon | undefined
         return {
           run: async () => {
-            started = await startBenchDaemon(state, sink.url, index)
-            await waitForEmptyInbox(started)
+            instance = await startBenchDaemon(stateDir, sink.url, index)
+            await waitForEmptyInbox(instance)
           },
-          close: () => (started === undefined ? undefined : stopBenchDaemon(started)),
+          close: () => (instance === undefined ? undefined : stopBenchDaemon(instance)),
         }
       },
     })
-    return [takenIn, begun]
+    return [acceptRow, startupRow]
   } finally {
     await sink.stop()
     rmSync(directory, { recursive: true, force: true })
   }
 }
 
-async function startBenchDaemon(stateDirectory: string, sink: string, index: number): Promise<StartedDaemon> {
+async function startBenchDaemon(stateDirectory: string, sinkUrl: string, index: number): Promise<StartedDaemon> {
   const text = [
     `stateDirectory: ${stateDirectory}`,
     `http: { listen: 127.0.0.1, port: ${FIRST_PORT + index} }`,
     'hooks: { token: { env: HOOK_TOKEN } }',
-    `channels: [{ name: sink, type: webhook, url: "${sink}/hook" }]`,
+    `channels: [{ name: sink, type: webhook, url: "${sinkUrl}/hook" }]`,
     'alerts: { drill: { every: 0s }, groupBy: [alertname] }',
   ].join('\n')
   const load = () =>
     loadConfiguration({ file: join(stateDirectory, 'config.yaml'), text, env: { HOOK_TOKEN: 'bench' } })
-  const started = await startDaemon({ load, clock: new SystemClock(), log: createLog('silent'), onFatal: () => {} })
-  if (!started.ok) throw new Error(JSON.stringify(started))
-  return started
+  const instance = await startDaemon({ load, clock: new SystemClock(), log: createLog('silent'), onFatal: () => {} })
+  if (!instance.ok) throw new Error(JSON.stringify(instance))
+  return instance
 }
 
-async function acceptAlerts(started: StartedDaemon, count: number): Promise<void> {
+async function acceptAlerts(instance: StartedDaemon, count: number): Promise<void> {
   for (let from = 0; from < count; from += ALERTS_PER_POST) {
-    const outcome = await started.daemon.alerting.accept(
-      Array.from({ length: ALERTS_PER_POST }, (_, at) => makeAlert(from + at)),
+    const outcome = await instance.daemon.alerting.accept(
+      Array.from({ length: ALERTS_PER_POST }, (_, offset) => makeAlert(from + offset)),
     )
     if (!outcome.ok) throw new Error(outcome.sentence)
   }
-  await waitForEmptyInbox(started)
+  await waitForEmptyInbox(instance)
 }
 
 const makeAlert = (index: number): AlertUpdate =>
@@ -93,8 +93,8 @@ async function waitForEmptyInbox({ daemon }: StartedDaemon): Promise<void> {
   while (daemon.alerting.status().inbox > 0) await sleep(10)
 }
 
-function stopBenchDaemon(started: StartedDaemon): Promise<void> {
-  const hurry = new AbortController()
-  hurry.abort()
-  return started.stop(hurry.signal)
+function stopBenchDaemon(instance: StartedDaemon): Promise<void> {
+  const controller = new AbortController()
+  controller.abort()
+  return instance.stop(controller.signal)
 }

@@ -1,11 +1,11 @@
 import { ForecastRun } from '../../src/core/plan/ups/forecast-run.ts'
-import { NO_FEEDS } from '../../src/core/state/initial.ts'
+import { EMPTY_CLUSTER_FEEDS } from '../../src/core/state/initial.ts'
 import { WatchedCluster } from '../../src/engine/cluster/watched-cluster.ts'
 import { createTestRunner } from '../../src/engine/testing/runner.ts'
 import { createMetrics } from '../../src/http/metrics/metrics.ts'
 import { renderPve } from '../../src/http/pve/render.ts'
 import { resolveScrapeTarget } from '../../src/http/pve/target.ts'
-import { clusterOf } from '../../src/http/views/cluster.ts'
+import { toClusterView } from '../../src/http/views/cluster.ts'
 import { currentClusters } from '../../src/http/views/cluster-models.ts'
 import { NOON } from '../../test/faces/clock.ts'
 import { largeViews } from '../../test/faces/cluster-situation.ts'
@@ -34,7 +34,7 @@ function createFakeDaemon(guests: number): FakeDaemon {
   return daemon
 }
 
-const GUEST_SCALE = { of: 'guests', usual: 500 }
+const GUEST_SCALE = { of: 'guests', typicalCount: 500 }
 const BENCHMARKS: readonly ScalingBenchmark[] = [
   {
     ...GUEST_SCALE,
@@ -42,22 +42,22 @@ const BENCHMARKS: readonly ScalingBenchmark[] = [
     prepare: (guests) => {
       const { policy } = new FakeDaemon().current
       const clock = { pace: 1, now: () => NOON, sleep: async () => {} }
-      const parts = {
+      const deps = {
         clock,
         actions: createTestRunner({ clock, watches: () => [] }),
-        feed: () => {},
-        feeds: () => NO_FEEDS,
+        dispatch: () => {},
+        feeds: () => EMPTY_CLUSTER_FEEDS,
         alerts: () => ({}),
-        hostsOf: () => policy.hosts,
+        listClusterHosts: () => policy.hosts,
         ownAddresses: () => [],
-        holdsGuests: () => false,
+        isGuestStartBlocked: () => false,
       }
-      const watched = new WatchedCluster(
+      const cluster = new WatchedCluster(
         { watch: createFakeCluster(guests), pollMs: 15_000, startMissed: true },
-        parts,
+        deps,
         () => {},
       )
-      return { run: () => watched.review({}), close: () => watched.close() }
+      return { run: () => cluster.evaluateChecks({}), close: () => cluster.close() }
     },
   },
   {
@@ -65,7 +65,7 @@ const BENCHMARKS: readonly ScalingBenchmark[] = [
     name: 'the view of the cluster',
     prepare: (guests) => {
       const daemon = createFakeDaemon(guests)
-      return { run: () => JSON.stringify(currentClusters(daemon).map(({ model }) => clusterOf(model))) }
+      return { run: () => JSON.stringify(currentClusters(daemon).map(({ model }) => toClusterView(model))) }
     },
   },
   {
@@ -93,7 +93,7 @@ const BENCHMARKS: readonly ScalingBenchmark[] = [
   UPDATE_PLAN_BENCHMARK,
   {
     of: 'hosts, ten guests each',
-    usual: 4,
+    typicalCount: 4,
     name: 'four minutes on battery, with a plan for them',
     prepare: (count, index) => {
       const site = upsSiteForHostCount(count, index)
@@ -112,9 +112,9 @@ const BENCHMARKS: readonly ScalingBenchmark[] = [
 
 const upsSiteForHostCount = memoizeBySize((count) => {
   const hosts = Array.from({ length: count }, (_, index) => ({ name: `pve${index}` }))
-  const guests = hosts.flatMap(({ name: host }, at) =>
+  const guests = hosts.flatMap(({ name: host }, hostIndex) =>
     Array.from({ length: GUESTS_PER_HOST }, (_, index) => ({
-      id: `qemu/${1_000 + at * GUESTS_PER_HOST + index}`,
+      id: `qemu/${1_000 + hostIndex * GUESTS_PER_HOST + index}`,
       host,
     })),
   )
@@ -126,6 +126,6 @@ const upsSiteForHostCount = memoizeBySize((count) => {
 
 export const benchClusterScaling: BenchModule = async () => {
   const rows: BenchRow[] = []
-  for (const part of BENCHMARKS) rows.push(await measureGrowth(part))
+  for (const benchmark of BENCHMARKS) rows.push(await measureGrowth(benchmark))
   return rows
 }

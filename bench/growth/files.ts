@@ -6,9 +6,9 @@ import { loadConfiguration } from '../../src/app/configuration/load.ts'
 import { createLog } from '../../src/app/log.ts'
 import { startDaemon } from '../../src/app/start.ts'
 import { SystemClock } from '../../src/app/system-clock.ts'
-import { analyzeRebootFiles } from '../../src/cli/journal/judge.ts'
+import { analyzeRebootFiles } from '../../src/cli/journal/analyze-reboot.ts'
 import { toStoredBreadcrumb } from '../../src/core/state/stored-names.ts'
-import { breadcrumb } from '../../src/store/samples.ts'
+import { sampleBreadcrumb } from '../../src/store/samples.ts'
 import type { BenchModule } from '../row.ts'
 import { measureGrowth, type PreparedRun } from './measure.ts'
 
@@ -17,10 +17,10 @@ export const benchFileScaling: BenchModule = async () => [
   await measureGrowth({
     name: 'start, until the first ON is under way',
     of: 'breadcrumbs',
-    usual: 1_000,
+    typicalCount: 1_000,
     prepare: prepareStartup,
   }),
-  await measureGrowth({ name: 'why --journal', of: 'lines', usual: 20_000, prepare: prepareJournalAnalysis }),
+  await measureGrowth({ name: 'why --journal', of: 'lines', typicalCount: 20_000, prepare: prepareJournalAnalysis }),
 ]
 
 /**
@@ -31,8 +31,8 @@ function prepareStartup(count: number): PreparedRun {
   const directory = mkdtempSync(join(tmpdir(), 'bench-growth-'))
   mkdirSync(join(directory, 'breadcrumbs'))
   for (let index = 0; index < count; index += 1) {
-    const left = breadcrumb({ operation: `plan-${index}`, device: 'strip', outlet: `${index}` })
-    writeFileSync(join(directory, 'breadcrumbs', `i-plan-${index}.0.json`), JSON.stringify(toStoredBreadcrumb(left)))
+    const record = sampleBreadcrumb({ operation: `plan-${index}`, device: 'strip', outlet: `${index}` })
+    writeFileSync(join(directory, 'breadcrumbs', `i-plan-${index}.0.json`), JSON.stringify(toStoredBreadcrumb(record)))
   }
   const text = [
     `stateDirectory: ${directory}`,
@@ -61,8 +61,8 @@ function prepareJournalAnalysis(count: number): PreparedRun {
   writeFileSync(journal, lines.join(''))
   return {
     async run() {
-      const judged = await analyzeRebootFiles({ journal }, undefined)
-      if (!judged.ok) throw new Error(judged.sentence)
+      const result = await analyzeRebootFiles({ journal }, undefined)
+      if (!result.ok) throw new Error(result.sentence)
     },
     close: () => rmSync(directory, { recursive: true, force: true }),
   }

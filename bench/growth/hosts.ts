@@ -1,24 +1,24 @@
 import { mkdtempSync, rmSync } from 'node:fs'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
-import { parseSituation } from '../../src/api/situation.ts'
+import { parseStateSnapshot } from '../../src/api/state-snapshot.ts'
 import { renderPlan } from '../../src/cli/render/plan.ts'
 import { renderStatus } from '../../src/cli/render/status.ts'
-import { painter } from '../../src/cli/text/paint.ts'
+import { createPainter } from '../../src/cli/text/paint.ts'
 import { previewNextDecision } from '../../src/core/plan/plan.ts'
-import { toExportedSituation } from '../../src/core/plan/situation.ts'
+import { toExportedSituation } from '../../src/core/plan/snapshot.ts'
 import { createMetrics } from '../../src/http/metrics/metrics.ts'
-import { statusOf } from '../../src/http/views/status.ts'
+import { buildStatusView } from '../../src/http/views/status.ts'
 import { openStore } from '../../src/store/open.ts'
 import { calibratedRow } from '../calibration.ts'
 import type { BenchModule, BenchRow } from '../row.ts'
 import { measureGrowth, memoizeBySize, type ScalingBenchmark } from './measure.ts'
 import { LargeSite, LargeSiteDaemon, largeSiteYaml, parseConfigOrThrow } from './site.ts'
 
-const HOST_SCALE = { of: 'hosts', usual: 500 }
+const HOST_SCALE = { of: 'hosts', typicalCount: 500 }
 /** This many failed probe rounds are enough to mark each host as down and to run its safety checks a few times. */
 const FAILED_ROUNDS = 5
-const RENDER_OPTIONS = { paint: painter(false), columns: 100 }
+const RENDER_OPTIONS = { paint: createPainter(false), columns: 100 }
 
 const cachedConfigYaml = memoizeBySize(largeSiteYaml)
 const cachedConfiguration = memoizeBySize((size, index) => parseConfigOrThrow(cachedConfigYaml(size, index)))
@@ -36,7 +36,7 @@ const siteWithAllHostsDown = memoizeBySize(async (size, index) => {
 })
 
 /** The benchmarks whose cost grows with the number of hosts. */
-const BENCHMARKS: readonly (Omit<ScalingBenchmark, 'of' | 'usual'> & { readonly limitMs?: number })[] = [
+const BENCHMARKS: readonly (Omit<ScalingBenchmark, 'of' | 'typicalCount'> & { readonly limitMs?: number })[] = [
   { name: 'reading the configuration', prepare: (size) => ({ run: () => parseConfigOrThrow(cachedConfigYaml(size)) }) },
   {
     name: 'start',
@@ -105,30 +105,30 @@ const BENCHMARKS: readonly (Omit<ScalingBenchmark, 'of' | 'usual'> & { readonly 
     name: 'status, all dead',
     prepare: async (size, index) => {
       const daemon = new LargeSiteDaemon((await siteWithAllHostsDown(size, index)).copy())
-      return { run: () => renderStatus(JSON.parse(JSON.stringify(statusOf(daemon, []))), RENDER_OPTIONS) }
+      return { run: () => renderStatus(JSON.parse(JSON.stringify(buildStatusView(daemon, []))), RENDER_OPTIONS) }
     },
   },
 ]
 
 function renderPlanFromJson(text: string): string {
-  const parsed = parseSituation(JSON.parse(text))
+  const parsed = parseStateSnapshot(JSON.parse(text))
   if (!parsed.ok) throw new Error(parsed.sentences.join('; '))
-  return renderPlan(previewNextDecision(parsed.situation), RENDER_OPTIONS)
+  return renderPlan(previewNextDecision(parsed.snapshot), RENDER_OPTIONS)
 }
 
 type SiteAndRun = [site: LargeSite, run: () => unknown]
 
 /** Attaches an on-disk store to the site, because the daemon writes each decision to disk. */
-async function withStore(make: () => SiteAndRun | Promise<SiteAndRun>) {
+async function withStore(setup: () => SiteAndRun | Promise<SiteAndRun>) {
   const directory = mkdtempSync(join(tmpdir(), 'bench-growth-'))
-  const [site, run] = await make()
-  const opening = openStore({ directory, now: () => site.now() })
-  if (!opening.ok) throw new Error(opening.sentence)
-  site.writeTo(opening.store)
+  const [site, run] = await setup()
+  const result = openStore({ directory, now: () => site.now() })
+  if (!result.ok) throw new Error(result.sentence)
+  site.attachJournal(result.store)
   return {
     run,
     close: () => {
-      opening.store.close()
+      result.store.close()
       rmSync(directory, { recursive: true, force: true })
     },
   }
@@ -136,10 +136,10 @@ async function withStore(make: () => SiteAndRun | Promise<SiteAndRun>) {
 
 export const benchHostScaling: BenchModule = async () => {
   const rows: BenchRow[] = []
-  for (const { limitMs, ...part } of BENCHMARKS) {
-    const row = await measureGrowth({ ...HOST_SCALE, ...part })
+  for (const { limitMs, ...benchmark } of BENCHMARKS) {
+    const row = await measureGrowth({ ...HOST_SCALE, ...benchmark })
     rows.push(row)
-    if (limitMs !== undefined) rows.push(calibratedRow(`${part.name}, 5,000 hosts`, row.ours, limitMs, row.unit))
+    if (limitMs !== undefined) rows.push(calibratedRow(`${benchmark.name}, 5,000 hosts`, row.ours, limitMs, row.unit))
   }
   return rows
 }

@@ -1,4 +1,4 @@
-import { collectGarbage } from '../collect.ts'
+import { collectGarbage } from '../gc.ts'
 import { type MeasurementPair, medianPair } from '../median.ts'
 import { type BenchRow, rowWithMaxRatio } from '../row.ts'
 
@@ -22,9 +22,9 @@ const REPEATS = 4
 /** A benchmark that can run at different sizes. `prepare` sets up one run and returns the work to measure. */
 export type ScalingBenchmark = {
   readonly name: string
-  /** The name of what is counted, such as `hosts`. `usual` is the typical count. */
+  /** The name of what is counted, such as `hosts`. `typicalCount` is the typical count. */
   readonly of: string
-  readonly usual: number
+  readonly typicalCount: number
   /** `index` distinguishes the runs that are prepared together. */
   readonly prepare: (size: number, index: number) => PreparedRun | Promise<PreparedRun>
 }
@@ -37,16 +37,16 @@ export type PreparedRun = { readonly run: () => unknown; readonly close?: () => 
  * memory. The pair with the median ratio is reported, because the speed of a shared machine varies by a third within
  * seconds and only consecutive runs are comparable.
  */
-export async function measureGrowth({ name, of, usual, prepare }: ScalingBenchmark): Promise<BenchRow> {
+export async function measureGrowth({ name, of, typicalCount, prepare }: ScalingBenchmark): Promise<BenchRow> {
   // The first run is a warm-up, so that JIT compilation is not measured.
-  await measureBatch(prepare, usual, 1)
-  const count = (await measureBatch(prepare, usual, 1)) * SCALE_FACTOR < MIN_MEASUREMENT_MS ? REPEATS : 1
-  const title = `${name}, ${(usual * SCALE_FACTOR).toLocaleString('en')} ${of} (peer: ${usual.toLocaleString('en')})`
+  await measureBatch(prepare, typicalCount, 1)
+  const count = (await measureBatch(prepare, typicalCount, 1)) * SCALE_FACTOR < MIN_MEASUREMENT_MS ? REPEATS : 1
+  const title = `${name}, ${(typicalCount * SCALE_FACTOR).toLocaleString('en')} ${of} (peer: ${typicalCount.toLocaleString('en')})`
   const endMs = performance.now() + BUDGET_MS
   const pairs: MeasurementPair[] = []
   for (;;) {
-    const ours = (await measureBatch(prepare, usual * SCALE_FACTOR, count)) / count
-    const peer = (await measureBatch(prepare, usual, count * SCALE_FACTOR)) / (count * SCALE_FACTOR)
+    const ours = (await measureBatch(prepare, typicalCount * SCALE_FACTOR, count)) / count
+    const peer = (await measureBatch(prepare, typicalCount, count * SCALE_FACTOR)) / (count * SCALE_FACTOR)
     pairs.push({ ours, peer })
     const row = rowWithMaxRatio(MAX_GROWTH, { name: title, ...medianPair(pairs), unit: 'CPU ms' })
     if (performance.now() >= endMs && (row.ok || pairs.length >= PAIRS_BEFORE_FAILURE)) return row
@@ -57,26 +57,26 @@ export async function measureGrowth({ name, of, usual, prepare }: ScalingBenchma
  * Keeps the objects of the last run alive through the next garbage collection. Otherwise V8 would free their hidden
  * classes and compiled code, and the next measurement would include the time to compile that code again.
  */
-const lastRun: { works?: readonly PreparedRun[] } = {}
+const lastRun: { preparedRuns?: readonly PreparedRun[] } = {}
 
 async function measureBatch(prepare: ScalingBenchmark['prepare'], size: number, count: number): Promise<number> {
-  const works: PreparedRun[] = []
-  for (let index = 0; index < count; index += 1) works.push(await prepare(size, index))
+  const preparedRuns: PreparedRun[] = []
+  for (let index = 0; index < count; index += 1) preparedRuns.push(await prepare(size, index))
   collectGarbage()
   const before = process.threadCpuUsage()
-  for (const work of works) await work.run()
+  for (const preparedRun of preparedRuns) await preparedRun.run()
   const { user, system } = process.threadCpuUsage(before)
-  for (const work of works) await work.close?.()
-  lastRun.works = works
+  for (const preparedRun of preparedRuns) await preparedRun.close?.()
+  lastRun.preparedRuns = preparedRuns
   return (user + system) / 1_000
 }
 
-/** Memoizes `make` by size and by index modulo ten. */
-export function memoizeBySize<T>(make: (size: number, index: number) => T): (size: number, index?: number) => T {
-  const known = new Map<string, T>()
+/** Memoizes `create` by size and by index modulo ten. */
+export function memoizeBySize<T>(create: (size: number, index: number) => T): (size: number, index?: number) => T {
+  const cache = new Map<string, T>()
   return (size, index = 0) => {
     const key = `${size}/${index % SCALE_FACTOR}`
-    if (!known.has(key)) known.set(key, make(size, index))
-    return known.get(key) as T
+    if (!cache.has(key)) cache.set(key, create(size, index))
+    return cache.get(key) as T
   }
 }

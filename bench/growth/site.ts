@@ -1,4 +1,4 @@
-import { probeTargetsOf } from '../../src/app/assemble.ts'
+import { listProbeTargets } from '../../src/app/assemble.ts'
 import { loadConfiguration } from '../../src/app/configuration/load.ts'
 import type { Configuration } from '../../src/config/configuration.ts'
 import { toPolicy } from '../../src/config/policy.ts'
@@ -9,9 +9,9 @@ import type { Evidence } from '../../src/core/state/features/evidence.ts'
 import { EMPTY_SNAPSHOT, initialState } from '../../src/core/state/initial.ts'
 import type { Policy } from '../../src/core/state/policy.ts'
 import type { DevicePoll, Input, State } from '../../src/core/state/types.ts'
-import type { At } from '../../src/core/time.ts'
-import { StateKeeper } from '../../src/engine/memory.ts'
-import { ProbeRounds } from '../../src/engine/probe-rounds.ts'
+import type { Instant } from '../../src/core/time.ts'
+import { BufferedStateStore } from '../../src/engine/buffered-state.ts'
+import { RoundProber } from '../../src/engine/probe-rounds.ts'
 import type { Journal } from '../../src/ports/journal.ts'
 import type { Probe } from '../../src/ports/probe.ts'
 import { FakeDaemon } from '../../test/faces/fake-daemon.ts'
@@ -64,25 +64,25 @@ export function parseConfigOrThrow(text: string): Configuration {
 
 const NO_OP_JOURNAL: Journal = { load: () => EMPTY_SNAPSHOT, commit: () => ({ ok: true }), close: () => {} }
 
-const timestampAt = (monoMs: number): At => ({ wallMs: 1_700_000_000_000 + monoMs, bootId: 'boot', monoMs })
+const timestampAt = (monoMs: number): Instant => ({ wallMs: 1_700_000_000_000 + monoMs, bootId: 'boot', monoMs })
 
 /**
  * Runs the daemon's probe rounds without a network. Each probe returns immediately, and the reference target always
  * responds.
  */
 class InstantProber {
-  readonly #rounds: ProbeRounds
+  readonly #rounds: RoundProber
   #probeResult: 'life' | 'silence' = 'life'
   #now = timestampAt(0)
 
   constructor(configuration: Configuration) {
-    const targets = probeTargetsOf(configuration)
+    const targets = listProbeTargets(configuration)
     const probes = Object.fromEntries(targets.map(({ kind, proves }) => [kind, this.#createFakeProbe(kind, proves)]))
     const clock = { now: () => this.#now, pace: 1, sleep: async () => {} }
-    this.#rounds = new ProbeRounds({ targets, probes, clock, vantage: 'here' })
+    this.#rounds = new RoundProber({ targets, probes, clock, vantage: 'here' })
   }
 
-  ask(round: number, says: 'life' | 'silence', now: At): Promise<readonly Evidence[]> {
+  ask(round: number, says: 'life' | 'silence', now: Instant): Promise<readonly Evidence[]> {
     this.#probeResult = says
     this.#now = now
     return this.#rounds.ask(round, INTERVAL_MS, new AbortController().signal)
@@ -107,13 +107,13 @@ class InstantProber {
  */
 export class LargeSite {
   readonly #prober: InstantProber
-  #stateKeeper: StateKeeper
+  #stateKeeper: BufferedStateStore
   #nowMs: number
   #round: number
 
-  private constructor(probing: InstantProber, state: State, nowMs: number, round: number) {
-    this.#prober = probing
-    this.#stateKeeper = new StateKeeper(NO_OP_JOURNAL, state)
+  private constructor(prober: InstantProber, state: State, nowMs: number, round: number) {
+    this.#prober = prober
+    this.#stateKeeper = new BufferedStateStore(NO_OP_JOURNAL, state)
     this.#nowMs = nowMs
     this.#round = round
   }
@@ -135,7 +135,7 @@ export class LargeSite {
     return this.#stateKeeper.state
   }
 
-  now(): At {
+  now(): Instant {
     return timestampAt(this.#nowMs)
   }
 
@@ -145,8 +145,8 @@ export class LargeSite {
   }
 
   /** Writes all further decisions to `journal`. */
-  writeTo(journal: Journal): void {
-    this.#stateKeeper = new StateKeeper(journal, this.state)
+  attachJournal(journal: Journal): void {
+    this.#stateKeeper = new BufferedStateStore(journal, this.state)
   }
 
   take(input: Input): void {
@@ -162,19 +162,25 @@ export class LargeSite {
    * slow.
    */
   pollDevices(): void {
-    const looks = this.policy.devices.map(({ name: device, outlets }): DevicePoll => {
+    const polls = this.policy.devices.map(({ name: device, outlets }): DevicePoll => {
       const readings = Object.fromEntries(
         outlets.map(({ outlet }) => [outlet, { state: 'on' as const, watts: WATTS_PER_HOST, at: this.now() }]),
       )
-      return { kind: 'device-read', device, identity: { deviceId: device, model: 'M' }, readings, areAll: true }
+      return {
+        kind: 'device-read',
+        device,
+        identity: { deviceId: device, model: 'M' },
+        readings,
+        coversAllOutlets: true,
+      }
     })
-    this.take({ kind: 'devices-looked-at', looks })
+    this.take({ kind: 'devices-looked-at', devicePolls: polls })
   }
 
-  async round(says: 'life' | 'silence'): Promise<void> {
+  async round(probeResult: 'life' | 'silence'): Promise<void> {
     this.#nowMs += INTERVAL_MS
     this.#round += 1
-    const evidence = await this.#prober.ask(this.#round, says, this.now())
+    const evidence = await this.#prober.ask(this.#round, probeResult, this.now())
     this.take({ kind: 'round', round: this.#round, evidence })
   }
 }

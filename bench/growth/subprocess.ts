@@ -8,15 +8,15 @@ const binPath = (name: string) => fileURLToPath(new URL(`../../bin/${name}`, imp
 const MAIN_SCRIPT = fileURLToPath(new URL('./main.ts', import.meta.url))
 
 /** Runs one scaling benchmark in a separate process, with the same small heap as the daemon. */
-export function scalingBenchmarkInSubprocess(part: 'hosts' | 'clusters' | 'alerts' | 'files'): BenchModule {
+export function scalingBenchmarkInSubprocess(name: 'hosts' | 'clusters' | 'alerts' | 'files'): BenchModule {
   return async () => {
-    const { stdout } = await promisify(execFile)(binPath('node'), [...heapFlags(), MAIN_SCRIPT, part])
+    const { stdout } = await promisify(execFile)(binPath('node'), [...readHeapFlags(), MAIN_SCRIPT, name])
     return JSON.parse(stdout)
   }
 }
 
 /** Returns the heap flags from `bin/proxmox-watchdog`. */
-function heapFlags(): readonly string[] {
+function readHeapFlags(): readonly string[] {
   return (
     readFileSync(binPath('proxmox-watchdog'), 'utf8').match(
       /--(?:memory-saver-mode|no-maglev|m\w+-semi-space-size=\d+)/g,

@@ -1,5 +1,5 @@
 import { forecastUpdate, type UpdateForecastInput } from '../../src/core/updates/forecast/forecast.ts'
-import { newRun } from '../../src/core/updates/orders.ts'
+import { createUpdateRun } from '../../src/core/updates/orders.ts'
 import { realCore } from '../../test/sim/core.ts'
 import { UpdateNight } from '../../test/sim/updates/update-night.ts'
 import { memoizeBySize, type ScalingBenchmark } from './measure.ts'
@@ -15,24 +15,24 @@ const forecastInputForGuestCount = memoizeBySize((count): UpdateForecastInput =>
     memoryMiB: 4,
     ...(index % 5 === 0 ? { ha: 'started' as const } : {}),
   }))
-  const night = new UpdateNight(realCore, { guests })
-  const { state } = night.sim
-  const now = night.sim.now()
-  const made = newRun(state, {}, 'plan', now)
-  if (!made.ok) throw new Error(made.sentence)
+  const scenario = new UpdateNight(realCore, { guests })
+  const { state } = scenario.sim
+  const now = scenario.sim.now()
+  const result = createUpdateRun(state, {}, 'plan', now)
+  if (!result.ok) throw new Error(result.sentence)
   const packages = { securityOnly: false }
-  const observation = night.look(
-    made.run.hosts.map(({ host, cluster }) => ({ host, cluster, packages, mobility: true })),
+  const observation = scenario.inspect(
+    result.run.hosts.map(({ host, cluster }) => ({ host, cluster, packages, migrationConstraints: true })),
   )
-  return { ...made, state, observation, now }
+  return { ...result, state, observation, now }
 })
 
 export const UPDATE_PLAN_BENCHMARK: ScalingBenchmark = {
   name: 'the plan of a rolling update',
   of: 'guests',
-  usual: 200,
+  typicalCount: 200,
   prepare: (guests) => {
-    const question = structuredClone(forecastInputForGuestCount(guests))
-    return { run: () => forecastUpdate(question) }
+    const input = structuredClone(forecastInputForGuestCount(guests))
+    return { run: () => forecastUpdate(input) }
   },
 }

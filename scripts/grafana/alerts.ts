@@ -1,12 +1,12 @@
 import type { IncomingHeartbeatStatus } from '../../src/ports/alerting.ts'
-import { ruleFileText } from '../prometheus-rule.ts'
+import { readRuleFile } from '../prometheus-rule.ts'
 import { buildDashboard } from './dashboard.ts'
 import { type PanelSize, type StateMappings, statPanel, tablePanel, timelinePanel, timeSeriesPanel } from './panels.ts'
 import { countOrZero, enumStateQuery } from './promql.ts'
 
 /** The names of the alerts in the Prometheus rules that ship with the watchdog. */
 const ALERT_NAMES = ['rules.yml', 'rules-power.yml', 'rules-proxmox.yml'].flatMap((file) => {
-  const text = ruleFileText(`deploy/prometheus/${file}`)
+  const text = readRuleFile(`deploy/prometheus/${file}`)
   return [...text.matchAll(/^\s*- alert: (\w+)$/gm)].map(([, name = '']) => name)
 })
 
@@ -20,8 +20,8 @@ const queryByChannel = (metric: string) => ({ expr: `max by (channel) (${metric}
 const firingAlertsExpr = (severity: string) =>
   `sum(max by (severity) (proxmox_watchdog_alerts_firing{severity=~"${severity}"}))`
 
-const deliveriesQuery = (result: string, legend: string) => ({
-  expr: `sum by (channel) (increase(proxmox_watchdog_channel_deliveries_total{${result}}[$__rate_interval]))`,
+const deliveriesQuery = (resultMatcher: string, legend: string) => ({
+  expr: `sum by (channel) (increase(proxmox_watchdog_channel_deliveries_total{${resultMatcher}}[$__rate_interval]))`,
   legend: `{{channel}} ${legend}`,
 })
 
@@ -201,18 +201,20 @@ export const alertsDashboard = buildDashboard({
 })
 
 function firingAlertsTable(size: PanelSize) {
-  const families = [...new Set(ALERT_NAMES.map((name) => /^[A-Z][a-z]+/.exec(name)?.[0]))].join('|')
+  const namePrefixes = [...new Set(ALERT_NAMES.map((name) => /^[A-Z][a-z]+/.exec(name)?.[0]))].join('|')
   // This excludes the common alert named just `Watchdog`, which always fires.
-  const alerts = `ALERTS{alertstate="firing",alertname=~"(${families})[A-Z].*"}`
-  const about = `label_join(${alerts}, "about", " ", ${SUBJECT_LABELS.map((label) => `"${label}"`).join(', ')})`
+  const alerts = `ALERTS{alertstate="firing",alertname=~"(${namePrefixes})[A-Z].*"}`
+  const subjectExpr = `label_join(${alerts}, "about", " ", ${SUBJECT_LABELS.map((label) => `"${label}"`).join(', ')})`
   // The anchors in the runbook are the alert names in lower case. PromQL cannot change case, so a Grafana value mapping
   // converts the names.
-  const sections: StateMappings = Object.fromEntries(ALERT_NAMES.map((name) => [name, [name.toLowerCase(), 'blue']]))
+  const runbookAnchors: StateMappings = Object.fromEntries(
+    ALERT_NAMES.map((name) => [name, [name.toLowerCase(), 'blue']]),
+  )
   return tablePanel('Prometheus alerts', size, {
     about: 'Alerts from the bundled rules that were firing at the end of the time range.',
     queries: [
       {
-        expr: `max by (alertname, severity, cluster, about, runbook) (label_replace(${about}, "runbook", "$1", "alertname", "(.+)"))`,
+        expr: `max by (alertname, severity, cluster, about, runbook) (label_replace(${subjectExpr}, "runbook", "$1", "alertname", "(.+)"))`,
       },
     ],
     nothing: 'None firing',
@@ -226,7 +228,7 @@ function firingAlertsTable(size: PanelSize) {
       about: { name: 'About' },
       runbook: {
         name: 'Runbook',
-        states: sections,
+        states: runbookAnchors,
         link: { title: 'What to do', url: `\${runbook:raw}#\${__value.text}` },
       },
     },

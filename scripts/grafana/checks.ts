@@ -21,21 +21,21 @@ const HALF_WIDTH: PanelSize = { width: 12, height: 7 }
 const FULL_WIDTH: PanelSize = { width: 24, height: 7 }
 
 /** The text shown in a panel whose metric is absent while there is nothing to report. */
-export const NOTHING_TO_REPORT = 'Nothing to report'
+export const NO_DATA_TEXT = 'Nothing to report'
 
 /** Turns `proxmox_watchdog_cluster_zfs_pool_healthy` into `ZFS pool healthy`. */
-function titleOf(metric: string): string {
-  const words = metric
+function formatMetricTitle(metric: string): string {
+  const title = metric
     .replace(/^proxmox_watchdog_(?:cluster_)?|(?:_timestamp)?_seconds$|_ratio$/g, '')
     .replaceAll('_', ' ')
     .replace(/^pbs/, 'Backup Server:')
     .replace(/\b(?:zfs|oom|ha)\b/g, (word) => word.toUpperCase())
     .replace(/\bio\b/, 'I/O')
     .replace('qdevice', 'QDevice')
-  return words.charAt(0).toUpperCase() + words.slice(1)
+  return title.charAt(0).toUpperCase() + title.slice(1)
 }
 
-function unitOf(metric: string): string | undefined {
+function getMetricUnit(metric: string): string | undefined {
   if (metric.endsWith('_ratio')) return 'percentunit'
   return metric.endsWith('_seconds') ? 's' : undefined
 }
@@ -44,15 +44,15 @@ function unitOf(metric: string): string | undefined {
  * Returns whether a timestamp metric is shown as the time since or until that moment, or undefined for other metrics. A
  * timestamp of zero means "never" and is not shown.
  */
-function timeDirectionOf(metric: string): 'since' | 'until' | undefined {
+function getTimeDirection(metric: string): 'since' | 'until' | undefined {
   if (!metric.endsWith('_timestamp_seconds')) return undefined
   return /_(?:expiry|due)_/.test(metric) ? 'until' : 'since'
 }
 
-function expressionOf(metric: string, selector: string): string {
-  const distance = timeDirectionOf(metric)
-  if (distance === undefined) return `${metric}${selector}`
-  return distance === 'since' ? `time() - (${metric}${selector} > 0)` : `(${metric}${selector} > 0) - time()`
+function buildMetricExpression(metric: string, selector: string): string {
+  const direction = getTimeDirection(metric)
+  if (direction === undefined) return `${metric}${selector}`
+  return direction === 'since' ? `time() - (${metric}${selector} > 0)` : `(${metric}${selector} > 0) - time()`
 }
 
 const findingsPanel = timelinePanel('Findings', FULL_WIDTH, {
@@ -64,36 +64,41 @@ const findingsPanel = timelinePanel('Findings', FULL_WIDTH, {
     },
   ],
   states: { 1: ['failing', 'red'] },
-  nothing: NOTHING_TO_REPORT,
+  nothing: NO_DATA_TEXT,
 })
 
 /**
  * Returns a section for the findings of all checks, followed by sections with a panel for each check metric whose name
- * does not appear in `shown`.
+ * does not appear in `existingPanelsJson`.
  */
-export function checkSections(shown: string): readonly { title: string; panels: readonly SizedPanel[] }[] {
+export function buildCheckSections(
+  existingPanelsJson: string,
+): readonly { title: string; panels: readonly SizedPanel[] }[] {
   const sections = CHECK_AREAS.map((area) => {
     const metrics = ALL_CHECKS.filter((check) => check.area === area)
       .flatMap((check) => Object.entries(check.metrics ?? {}).map(([name, metric]) => ({ check, name, ...metric })))
-      .filter(({ name }) => name !== METRIC_WITHOUT_PANEL && !shown.includes(name))
+      .filter(({ name }) => name !== METRIC_WITHOUT_PANEL && !existingPanelsJson.includes(name))
     const panels = metrics.map(({ check: { source = 'cluster', alerts }, name, help, labels }, index) => {
-      const by = source === 'cluster' ? labels : [...new Set([SOURCE_LABELS[source], ...labels])]
-      const value = expressionOf(name, source === 'cluster' ? '{cluster="$cluster"}' : '')
-      const distance = timeDirectionOf(name)
-      const isAlone = index === metrics.length - 1 && index % 2 === 0
+      const groupLabels = source === 'cluster' ? labels : [...new Set([SOURCE_LABELS[source], ...labels])]
+      const value = buildMetricExpression(name, source === 'cluster' ? '{cluster="$cluster"}' : '')
+      const direction = getTimeDirection(name)
+      const isAloneInRow = index === metrics.length - 1 && index % 2 === 0
       return timeSeriesPanel(
-        distance === undefined ? titleOf(name) : `${titleOf(name)} (time ${distance})`,
-        isAlone ? FULL_WIDTH : HALF_WIDTH,
+        direction === undefined ? formatMetricTitle(name) : `${formatMetricTitle(name)} (time ${direction})`,
+        isAloneInRow ? FULL_WIDTH : HALF_WIDTH,
         {
           about: help,
           queries: [
             {
-              expr: `max by (${by.join(', ')}) (${value})`,
-              legend: by.length === 0 ? titleOf(name) : by.map((label) => `{{${label}}}`).join(' '),
+              expr: `max by (${groupLabels.join(', ')}) (${value})`,
+              legend:
+                groupLabels.length === 0
+                  ? formatMetricTitle(name)
+                  : groupLabels.map((label) => `{{${label}}}`).join(' '),
             },
           ],
-          unit: unitOf(name),
-          nothing: NOTHING_TO_REPORT,
+          unit: getMetricUnit(name),
+          nothing: NO_DATA_TEXT,
           runbook: Object.keys(alerts),
         },
       )

@@ -1,4 +1,4 @@
-import { checkSections } from './checks.ts'
+import { buildCheckSections } from './checks.ts'
 import { buildDashboard, labelVariable } from './dashboard.ts'
 import { barGaugePanel, type PanelSize, statPanel, tablePanel, timelinePanel, timeSeriesPanel } from './panels.ts'
 
@@ -10,8 +10,8 @@ const NODE_SELECTOR = '{cluster="$cluster",node=~"$node"}'
  * the cluster, because two clusters may have nodes with the same name. If each node is scraped separately, any target
  * is used.
  */
-const pveMetric = (metric: string, which: string) =>
-  `(pve_${metric}{instance="$cluster",${which}} or on (id) pve_${metric}{${which}})`
+const pveMetric = (metric: string, matchers: string) =>
+  `(pve_${metric}{instance="$cluster",${matchers}} or on (id) pve_${metric}{${matchers}})`
 
 const nodeMetric = (metric: string) =>
   `max by (node) (label_replace(${pveMetric(metric, 'id=~"node/($node)"')}, "node", "$1", "id", "node/(.+)"))`
@@ -205,28 +205,28 @@ export const clusterDashboard = buildDashboard({
       many: 'each',
     }),
   ],
-  sections: [...SECTIONS, ...checkSections(JSON.stringify(SECTIONS))],
+  sections: [...SECTIONS, ...buildCheckSections(JSON.stringify(SECTIONS))],
 })
 
 function nodesTable(size: PanelSize) {
-  const yes = { 1: ['yes', 'orange'], 0: ['no', 'text'] } as const
-  const own = (metric: string) => ({ expr: `max by (node) (${metric}${NODE_SELECTOR})` })
+  const yesNoStates = { 1: ['yes', 'orange'], 0: ['no', 'text'] } as const
+  const queryByNode = (metric: string) => ({ expr: `max by (node) (${metric}${NODE_SELECTOR})` })
   return tablePanel('Nodes', size, {
     about: 'The state of each node at the end of the time range.',
     queries: [
-      own('proxmox_watchdog_cluster_node_online'),
-      own('proxmox_watchdog_cluster_losing_costs_quorum'),
+      queryByNode('proxmox_watchdog_cluster_node_online'),
+      queryByNode('proxmox_watchdog_cluster_losing_costs_quorum'),
       { expr: nodeMetric('uptime_seconds') },
-      own('proxmox_watchdog_cluster_updates_pending'),
-      own('node_reboot_required'),
+      queryByNode('proxmox_watchdog_cluster_updates_pending'),
+      queryByNode('node_reboot_required'),
     ],
     columns: {
       node: { name: 'Node' },
       'Value #A': { name: 'Member', states: { 1: ['yes', 'green'], 0: ['no', 'red'] } },
-      'Value #B': { name: 'Needed for quorum', states: yes },
+      'Value #B': { name: 'Needed for quorum', states: yesNoStates },
       'Value #C': { name: 'Uptime', unit: 's', decimals: 0 },
       'Value #D': { name: 'Updates', decimals: 0 },
-      'Value #E': { name: 'Reboot needed', states: yes },
+      'Value #E': { name: 'Reboot needed', states: yesNoStates },
     },
     runbook: ['PveRebootRequired', 'PveUpdatesPending'],
   })

@@ -48,28 +48,32 @@ export function buildDashboard({ uid, title, about, variables, sections }: Dashb
 
 /** Lays out panels from left to right, and starts a new row when a panel does not fit. */
 function layOutPanels(sections: readonly DashboardSection[]): Panel[] {
-  const placed: Panel[] = []
+  const positionedPanels: Panel[] = []
   let top = 0
   for (const { title, panels } of sections) {
     if (title !== undefined) {
-      placed.push({ ...headingRow(title), id: placed.length + 1, gridPos: { x: 0, y: top, w: GRID_COLUMNS, h: 1 } })
+      positionedPanels.push({
+        ...headingRow(title),
+        id: positionedPanels.length + 1,
+        gridPos: { x: 0, y: top, w: GRID_COLUMNS, h: 1 },
+      })
       top += 1
     }
     let x = 0
-    let lineHeight = 0
+    let rowHeight = 0
     for (const { panel, width, height } of panels) {
       if (x + width > GRID_COLUMNS) {
-        top += lineHeight
+        top += rowHeight
         x = 0
-        lineHeight = 0
+        rowHeight = 0
       }
-      placed.push({ ...panel, id: placed.length + 1, gridPos: { x, y: top, w: width, h: height } })
+      positionedPanels.push({ ...panel, id: positionedPanels.length + 1, gridPos: { x, y: top, w: width, h: height } })
       x += width
-      lineHeight = Math.max(lineHeight, height)
+      rowHeight = Math.max(rowHeight, height)
     }
-    top += lineHeight
+    top += rowHeight
   }
-  return placed
+  return positionedPanels
 }
 
 const headingRow = (title: string) => ({ type: 'row', title, collapsed: false, panels: [] })

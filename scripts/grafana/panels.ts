@@ -145,11 +145,11 @@ export function tablePanel(
     },
   ]
   const { panel } = buildPanel('table', title, size, spec, options, style, 'table')
-  const overrides = Object.values(spec.columns).map(({ name, link, ...look }) => {
-    const coloured = look.steps !== undefined || look.states !== undefined
+  const overrides = Object.values(spec.columns).map(({ name, link, ...fieldOptions }) => {
+    const isColoured = fieldOptions.steps !== undefined || fieldOptions.states !== undefined
     const properties = [
-      ...Object.entries(fieldConfig(look)).map(([id, value]) => ({ id, value })),
-      ...(coloured ? [{ id: 'custom.cellOptions', value: { type: 'color-text' } }] : []),
+      ...Object.entries(buildFieldConfig(fieldOptions)).map(([id, value]) => ({ id, value })),
+      ...(isColoured ? [{ id: 'custom.cellOptions', value: { type: 'color-text' } }] : []),
       ...(link === undefined ? [] : [{ id: 'links', value: [{ ...link, targetBlank: true }] }]),
     ]
     return { matcher: { id: 'byName', options: name }, properties }
@@ -176,17 +176,17 @@ function buildPanel<Name extends keyof PanelTypes>(
   spec: PanelSpec,
   options: PanelTypes[Name]['options'],
   style: PanelTypes[Name]['style'],
-  form: QueryMode,
+  mode: QueryMode,
 ): SizedPanel {
   const panel: Panel = {
     type,
     title,
     description: spec.about,
     datasource: DATA_SOURCE,
-    targets: spec.queries.map((query, index) => queryTarget(query, index, form)),
+    targets: spec.queries.map((query, index) => queryTarget(query, index, mode)),
     options: { ...options },
     fieldConfig: {
-      defaults: { ...fieldConfig(spec), color: { mode: COLOUR_MODES[type] }, custom: { ...style } },
+      defaults: { ...buildFieldConfig(spec), color: { mode: COLOUR_MODES[type] }, custom: { ...style } },
       overrides: Object.entries(spec.colours ?? {}).map(([name, fixedColor]) => ({
         matcher: { id: 'byName', options: name },
         properties: [{ id: 'color', value: { mode: 'fixed', fixedColor } }],
@@ -197,21 +197,29 @@ function buildPanel<Name extends keyof PanelTypes>(
   return { ...size, panel }
 }
 
-function queryTarget({ expr, legend }: Query, index: number, form: QueryMode) {
+function queryTarget({ expr, legend }: Query, index: number, mode: QueryMode) {
   return {
     refId: String.fromCharCode('A'.charCodeAt(0) + index),
     datasource: DATA_SOURCE,
     editorMode: 'code',
     expr,
     legendFormat: legend ?? '__auto',
-    instant: form !== 'range',
-    range: form === 'range',
-    ...(form === 'table' ? { format: 'table' } : {}),
+    instant: mode !== 'range',
+    range: mode === 'range',
+    ...(mode === 'table' ? { format: 'table' } : {}),
   }
 }
 
-function fieldConfig({ unit, decimals, min, max, nothing, steps, states }: FieldOptions): Omit<FieldConfig, 'custom'> {
-  const [base, ...further] = steps ?? [NEUTRAL_COLOUR]
+function buildFieldConfig({
+  unit,
+  decimals,
+  min,
+  max,
+  nothing,
+  steps,
+  states,
+}: FieldOptions): Omit<FieldConfig, 'custom'> {
+  const [base, ...thresholds] = steps ?? [NEUTRAL_COLOUR]
   return {
     ...(unit === undefined ? {} : { unit }),
     ...(decimals === undefined ? {} : { decimals }),
@@ -221,7 +229,7 @@ function fieldConfig({ unit, decimals, min, max, nothing, steps, states }: Field
     ...(states === undefined ? {} : { mappings: [{ type: 'value', options: valueMappings(states) }] }),
     thresholds: {
       mode: 'absolute',
-      steps: [{ value: null, color: base }, ...further.map(([value, color]) => ({ value, color }))],
+      steps: [{ value: null, color: base }, ...thresholds.map(([value, color]) => ({ value, color }))],
     },
   }
 }
@@ -243,7 +251,14 @@ function runbookLink(alert: string): Link {
 /**
  * Fills in the defaults of a link. Grafana requires every property, even those that do not apply to the link's type.
  */
-export function linkWithDefaults(some: Pick<Link, 'title'> & Partial<Link>): Link {
-  const rest = { icon: 'external link', tooltip: '', tags: [], asDropdown: false, includeVars: false, keepTime: false }
-  return { type: 'link', ...rest, targetBlank: false, ...some }
+export function linkWithDefaults(link: Pick<Link, 'title'> & Partial<Link>): Link {
+  const defaults = {
+    icon: 'external link',
+    tooltip: '',
+    tags: [],
+    asDropdown: false,
+    includeVars: false,
+    keepTime: false,
+  }
+  return { type: 'link', ...defaults, targetBlank: false, ...link }
 }

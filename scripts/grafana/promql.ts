@@ -8,12 +8,14 @@ export function enumStateQuery<Name extends string>(
   metric: { readonly name: string; readonly label: string; readonly where?: string; readonly by: string },
   states: Readonly<Record<Name, readonly [text: string, colour: string]>>,
 ): { readonly expr: string; readonly states: StateMappings } {
-  const known = Object.entries<readonly [string, string]>(states)
+  const stateEntries = Object.entries<readonly [string, string]>(states)
   const where = metric.where === undefined ? '' : `,${metric.where}`
-  const each = known.map(([state], index) => `${metric.name}{${metric.label}="${state}"${where}} * ${index}`)
+  const stateExprs = stateEntries.map(
+    ([state], index) => `${metric.name}{${metric.label}="${state}"${where}} * ${index}`,
+  )
   return {
-    expr: `max by (${metric.by}) (${each.join(' or ')})`,
-    states: Object.fromEntries(known.map(([, shown], index) => [index, shown])),
+    expr: `max by (${metric.by}) (${stateExprs.join(' or ')})`,
+    states: Object.fromEntries(stateEntries.map(([, mapping], index) => [index, mapping])),
   }
 }
 

@@ -5,12 +5,15 @@ import { enumStateQuery } from './promql.ts'
 
 const UPS_SELECTOR = '{ups=~"$ups"}'
 const queryByUps = (metric: string) => ({ expr: `max by (ups) (${metric}${UPS_SELECTOR})`, legend: '{{ups}}' })
-const labelledUpsQuery = (metric: string, what: string) => ({ ...queryByUps(metric), legend: `{{ups}} ${what}` })
+const labelledUpsQuery = (metric: string, legendSuffix: string) => ({
+  ...queryByUps(metric),
+  legend: `{{ups}} ${legendSuffix}`,
+})
 
 const STAT_SIZE: PanelSize = { width: 6, height: 4 }
 const HALF_WIDTH: PanelSize = { width: 12, height: 8 }
 
-const hostStepState = enumStateQuery<OutageHostStep>(
+const hostStepQuery = enumStateQuery<OutageHostStep>(
   { name: 'proxmox_watchdog_power_failure_host_step', label: 'step', by: 'host' },
   {
     running: ['running', 'green'],
@@ -113,8 +116,8 @@ export const upsDashboard = buildDashboard({
         }),
         timelinePanel('Hosts', HALF_WIDTH, {
           about: 'Each host’s progress through the power failure plan.',
-          queries: [{ expr: hostStepState.expr, legend: '{{host}}' }],
-          states: hostStepState.states,
+          queries: [{ expr: hostStepQuery.expr, legend: '{{host}}' }],
+          states: hostStepQuery.states,
           runbook: ['PowerFailureHost', 'PowerHostNotBack'],
         }),
       ],

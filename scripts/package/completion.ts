@@ -1,24 +1,24 @@
 import type { Command } from 'commander'
 
 /** Returns a shell function that sets `commands` and `options` to the words that may follow the given subcommands. */
-function commandLookupFunction(program: Command): string {
-  const arms = (command: Command, path: string): string[] => {
+function renderLookupFunction(program: Command): string {
+  const renderCaseArms = (command: Command, path: string): string[] => {
     const commands = command.commands.map((sub) => sub.name())
     const options = [...command.options, ...program.options].flatMap(({ long, short }) => long ?? short ?? [])
     const arm = `    '${path}') commands='${commands.join(' ')}' options='${[...new Set([...options, '--help'])].join(' ')}' ;;`
-    return [arm, ...command.commands.flatMap((sub) => arms(sub, `${path} ${sub.name()}`))]
+    return [arm, ...command.commands.flatMap((sub) => renderCaseArms(sub, `${path} ${sub.name()}`))]
   }
   return `_proxmox_watchdog_words() {
   case $1 in
-${arms(program, '').join('\n')}
+${renderCaseArms(program, '').join('\n')}
   esac
 }`
 }
 
 /** Returns the bash completion script. Option values and host names fall back to the shell's file name completion. */
-export function bashCompletion(program: Command): string {
+export function renderBashCompletion(program: Command): string {
   return `# Completion of proxmox-watchdog for bash, made from its commands.
-${commandLookupFunction(program)}
+${renderLookupFunction(program)}
 
 _proxmox_watchdog() {
   local path='' commands options word
@@ -36,10 +36,10 @@ complete -o default -F _proxmox_watchdog proxmox-watchdog
 `
 }
 
-export function zshCompletion(program: Command): string {
+export function renderZshCompletion(program: Command): string {
   return `#compdef proxmox-watchdog
 # Completion of proxmox-watchdog for zsh, made from its commands.
-${commandLookupFunction(program)}
+${renderLookupFunction(program)}
 
 local at='' commands options word
 for word in \${words[2,CURRENT-1]}; do
@@ -57,22 +57,22 @@ fi
 `
 }
 
-export function fishCompletion(program: Command): string {
-  const quoted = (text: string) => `'${text.replaceAll('\\', '\\\\').replaceAll("'", "\\'")}'`
-  const lines = (command: Command, path: readonly string[]): string[] => {
-    const within = path.map((name) => `__fish_seen_subcommand_from ${name}`)
+export function renderFishCompletion(program: Command): string {
+  const quote = (text: string) => `'${text.replaceAll('\\', '\\\\').replaceAll("'", "\\'")}'`
+  const renderLines = (command: Command, path: readonly string[]): string[] => {
+    const parentConditions = path.map((name) => `__fish_seen_subcommand_from ${name}`)
     const names = command.commands.map((sub) => sub.name()).join(' ')
-    const next = [...within, `not __fish_seen_subcommand_from ${names}`].join('; and ')
+    const subcommandCondition = [...parentConditions, `not __fish_seen_subcommand_from ${names}`].join('; and ')
     const commands = command.commands.map(
-      (sub) => `-n ${quoted(next)} -f -a ${sub.name()} -d ${quoted(sub.description())}`,
+      (sub) => `-n ${quote(subcommandCondition)} -f -a ${sub.name()} -d ${quote(sub.description())}`,
     )
     const options = command.options.flatMap(({ long, description, required }) => {
       if (!long) return []
-      const where = within.length > 0 ? `-n ${quoted(within.join('; and '))} ` : ''
-      return [`${where}-l ${long.slice(2)}${required ? ' -r' : ''} -d ${quoted(description)}`]
+      const conditionFlag = parentConditions.length > 0 ? `-n ${quote(parentConditions.join('; and '))} ` : ''
+      return [`${conditionFlag}-l ${long.slice(2)}${required ? ' -r' : ''} -d ${quote(description)}`]
     })
-    return [...commands, ...options, ...command.commands.flatMap((sub) => lines(sub, [...path, sub.name()]))]
+    return [...commands, ...options, ...command.commands.flatMap((sub) => renderLines(sub, [...path, sub.name()]))]
   }
-  const all = lines(program, []).map((line) => `complete -c proxmox-watchdog ${line}`)
-  return `# Completion of proxmox-watchdog for fish, made from its commands.\n${all.join('\n')}\n`
+  const completeLines = renderLines(program, []).map((line) => `complete -c proxmox-watchdog ${line}`)
+  return `# Completion of proxmox-watchdog for fish, made from its commands.\n${completeLines.join('\n')}\n`
 }

@@ -3,9 +3,9 @@ import { join, relative } from 'node:path'
 import { gzipSync } from 'node:zlib'
 import { buildProgram } from '../../src/cli/program.ts'
 import { NULL_CLI } from '../../src/cli/reference.ts'
-import { bashCompletion, fishCompletion, zshCompletion } from './completion.ts'
+import { renderBashCompletion, renderFishCompletion, renderZshCompletion } from './completion.ts'
 import { ensureNode } from './ensure-node.ts'
-import { renderManPage } from './manual.ts'
+import { renderManPage } from './man-page.ts'
 import { stripElf } from './strip-elf.ts'
 
 /** A file or symbolic link in the package, with its path from the root. The mode defaults to 0644. */
@@ -16,7 +16,7 @@ export type PackageFile =
 export type PackageBuildInfo = {
   readonly root: string
   /** The directory that contains the built program. */
-  readonly built: string
+  readonly buildDirectory: string
   readonly cpu: 'x64' | 'arm64'
   readonly version: string
   readonly date: Date
@@ -28,30 +28,33 @@ const ANSIBLE_DIR = 'usr/share/proxmox-watchdog/ansible'
 const DOC_DIR = 'usr/share/doc/proxmox-watchdog'
 
 /** Returns all files that the package installs. */
-export function debFiles(facts: PackageBuildInfo): PackageFile[] {
-  const { root, version, date } = facts
+export function listDebFiles(buildInfo: PackageBuildInfo): PackageFile[] {
+  const { root, version, date } = buildInfo
   const read = (path: string) => readFileSync(join(root, path))
-  const node = ensureNode(root, facts.cpu)
+  const nodeDir = ensureNode(root, buildInfo.cpu)
   const program = buildProgram(NULL_CLI)
-  const folder = (from: string, to: string, which = /./) =>
+  const readDirectory = (from: string, to: string, namePattern = /./) =>
     readdirSync(from, { recursive: true, withFileTypes: true })
-      .filter((entry) => entry.isFile() && which.test(entry.name))
+      .filter((entry) => entry.isFile() && namePattern.test(entry.name))
       .map((entry) => relative(from, join(entry.parentPath, entry.name)))
       .sort()
       .map((path) => ({ path: `${to}/${path}`, content: readFileSync(join(from, path)) }))
-  const notices = [readFileSync(join(facts.built, 'LICENSES.txt')), `Node.js\n\n${readFileSync(join(node, 'LICENSE'))}`]
+  const notices = [
+    readFileSync(join(buildInfo.buildDirectory, 'LICENSES.txt')),
+    `Node.js\n\n${readFileSync(join(nodeDir, 'LICENSE'))}`,
+  ]
   return [
     { path: `${INSTALL_DIR}/bin/proxmox-watchdog`, content: read('bin/proxmox-watchdog'), mode: 0o755 },
     { path: `${INSTALL_DIR}/bin/node`, content: read('bin/node'), mode: 0o755 },
-    { path: `${INSTALL_DIR}/bin/node-here`, content: stripElf(readFileSync(join(node, 'bin/node'))), mode: 0o755 },
+    { path: `${INSTALL_DIR}/bin/node-here`, content: stripElf(readFileSync(join(nodeDir, 'bin/node'))), mode: 0o755 },
     { path: `${INSTALL_DIR}/package.json`, content: '{ "name": "proxmox-watchdog", "type": "module" }\n' },
-    ...folder(facts.built, `${INSTALL_DIR}/dist`, /^(?!LICENSES)/),
+    ...readDirectory(buildInfo.buildDirectory, `${INSTALL_DIR}/dist`, /^(?!LICENSES)/),
     { path: 'usr/bin/proxmox-watchdog', link: '../lib/proxmox-watchdog/bin/proxmox-watchdog' },
     {
       path: 'usr/lib/systemd/system/proxmox-watchdog.service',
-      content: packagedSystemdUnit(read('deploy/systemd/proxmox-watchdog.service')),
+      content: toPackagedSystemdUnit(read('deploy/systemd/proxmox-watchdog.service')),
     },
-    ...folder(join(root, 'deploy/ansible'), ANSIBLE_DIR, /(?<!\.pyc)$/).map((file) => ({
+    ...readDirectory(join(root, 'deploy/ansible'), ANSIBLE_DIR, /(?<!\.pyc)$/).map((file) => ({
       ...file,
       mode: file.content.toString().startsWith('#!') ? 0o755 : 0o644,
     })),
@@ -66,11 +69,11 @@ export function debFiles(facts: PackageBuildInfo): PackageFile[] {
     { path: 'usr/lib/sysusers.d/proxmox-watchdog.conf', content: read('deploy/debian/sysusers.conf') },
     { path: 'usr/share/lintian/overrides/proxmox-watchdog', content: read('deploy/debian/lintian-overrides') },
     { path: 'etc/proxmox-watchdog/config.example.yaml', content: read('deploy/debian/config.example.yaml') },
-    { path: 'usr/share/bash-completion/completions/proxmox-watchdog', content: bashCompletion(program) },
-    { path: 'usr/share/zsh/vendor-completions/_proxmox-watchdog', content: zshCompletion(program) },
+    { path: 'usr/share/bash-completion/completions/proxmox-watchdog', content: renderBashCompletion(program) },
+    { path: 'usr/share/zsh/vendor-completions/_proxmox-watchdog', content: renderZshCompletion(program) },
     {
       path: 'usr/share/fish/vendor_completions.d/proxmox-watchdog.fish',
-      content: fishCompletion(program),
+      content: renderFishCompletion(program),
     },
     { path: 'usr/share/man/man1/proxmox-watchdog.1.gz', content: gzipBest(renderManPage(program, version, date)) },
     {
@@ -88,12 +91,12 @@ ${'='.repeat(80)}
 `),
       ),
     },
-    { path: `${DOC_DIR}/changelog.gz`, content: gzipBest(debianChangelog(facts)) },
+    { path: `${DOC_DIR}/changelog.gz`, content: gzipBest(renderDebianChangelog(buildInfo)) },
     { path: `${DOC_DIR}/NEWS.md.gz`, content: gzipBest(read('CHANGELOG.md')) },
     { path: `${DOC_DIR}/README.md`, content: read('README.md') },
-    ...folder(join(root, 'docs'), `${DOC_DIR}/docs`, /\.md$/),
-    ...folder(join(root, 'examples'), `${DOC_DIR}/examples`),
-    ...folder(join(root, 'deploy/prometheus'), `${DOC_DIR}/examples/prometheus`, /^[^.]+\.yml$/),
+    ...readDirectory(join(root, 'docs'), `${DOC_DIR}/docs`, /\.md$/),
+    ...readDirectory(join(root, 'examples'), `${DOC_DIR}/examples`),
+    ...readDirectory(join(root, 'deploy/prometheus'), `${DOC_DIR}/examples/prometheus`, /^[^.]+\.yml$/),
   ].map((file) => ('link' in file ? file : { mode: 0o644, ...file }))
 }
 
@@ -103,8 +106,8 @@ const gzipBest = (text: string | Buffer) => gzipSync(text, { level: 9 })
  * Converts the systemd unit that is written for a Git checkout into one that uses the package's paths. The resulting
  * unit does not start without a configuration file.
  */
-function packagedSystemdUnit(ofClone: Buffer): string {
-  return ofClone
+function toPackagedSystemdUnit(checkoutUnit: Buffer): string {
+  return checkoutUnit
     .toString()
     .replace(
       /^Documentation=.*$/m,
@@ -113,7 +116,7 @@ function packagedSystemdUnit(ofClone: Buffer): string {
     .replaceAll('/opt/proxmox-watchdog/bin/', '/usr/bin/')
 }
 
-function debianChangelog({ version, date, maintainer }: PackageBuildInfo): string {
-  const day = date.toUTCString().replace('GMT', '+0000')
-  return `proxmox-watchdog (${version}) stable; urgency=medium\n\n  * See NEWS.md.gz in this directory for the changes.\n\n -- ${maintainer}  ${day}\n`
+function renderDebianChangelog({ version, date, maintainer }: PackageBuildInfo): string {
+  const formattedDate = date.toUTCString().replace('GMT', '+0000')
+  return `proxmox-watchdog (${version}) stable; urgency=medium\n\n  * See NEWS.md.gz in this directory for the changes.\n\n -- ${maintainer}  ${formattedDate}\n`
 }

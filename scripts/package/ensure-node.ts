@@ -9,29 +9,29 @@ import { join } from 'node:path'
  */
 export function ensureNode(root: string, cpu: 'x64' | 'arm64'): string {
   const name = `node-linux-${cpu}`
-  const installed = join(root, 'node_modules', name)
-  if (existsSync(join(installed, 'bin/node'))) return installed
+  const installedDir = join(root, 'node_modules', name)
+  if (existsSync(join(installedDir, 'bin/node'))) return installedDir
   const lock = JSON.parse(readFileSync(join(root, 'package-lock.json'), 'utf8'))
   const { version, integrity } = lock.packages[`node_modules/${name}`]
-  const home = join(root, '.cache/node', `${name}-${version}`)
-  if (existsSync(home)) return home
+  const cacheDir = join(root, '.cache/node', `${name}-${version}`)
+  if (existsSync(cacheDir)) return cacheDir
   mkdirSync(join(root, '.cache/node'), { recursive: true })
-  const work = mkdtempSync(join(root, '.cache/node/fetching-'))
+  const workDir = mkdtempSync(join(root, '.cache/node/fetching-'))
   try {
-    const packed = execFileSync('npm', ['pack', '--silent', '--pack-destination', work, `${name}@${version}`], {
+    const packOutput = execFileSync('npm', ['pack', '--silent', '--pack-destination', workDir, `${name}@${version}`], {
       encoding: 'utf8',
     })
-    const file = join(work, packed.trim())
-    const found = `sha512-${createHash('sha512').update(readFileSync(file)).digest('base64')}`
-    if (found !== integrity) {
+    const file = join(workDir, packOutput.trim())
+    const checksum = `sha512-${createHash('sha512').update(readFileSync(file)).digest('base64')}`
+    if (checksum !== integrity) {
       throw new Error(
-        `${name} ${version} does not match package-lock.json: its checksum is ${found} instead of ${integrity}.`,
+        `${name} ${version} does not match package-lock.json: its checksum is ${checksum} instead of ${integrity}.`,
       )
     }
-    execFileSync('tar', ['-C', work, '-xzf', file])
-    renameSync(join(work, 'package'), home)
-    return home
+    execFileSync('tar', ['-C', workDir, '-xzf', file])
+    renameSync(join(workDir, 'package'), cacheDir)
+    return cacheDir
   } finally {
-    rmSync(work, { recursive: true, force: true })
+    rmSync(workDir, { recursive: true, force: true })
   }
 }

@@ -1,10 +1,15 @@
 import { readFileSync } from 'node:fs'
 
-const HEADER_BYTES = 64
+const SECTION_HEADER_BYTES = 64
 const SHF_ALLOC = 2n
 const SHT_NOBITS = 8
 
-type ElfSection = { readonly header: Buffer; readonly offset: number; readonly end: number; readonly isKept: boolean }
+type ElfSection = {
+  readonly header: Buffer
+  readonly offset: number
+  readonly end: number
+  readonly shouldKeep: boolean
+}
 
 /**
  * Removes symbols and debugging data from a 64-bit little-endian ELF program. Unlike strip(1), it works for any
@@ -13,34 +18,46 @@ type ElfSection = { readonly header: Buffer; readonly offset: number; readonly e
 export function stripElf(elf: Buffer): Buffer {
   if (elf.readUInt32BE(0) !== 0x7f454c46 || elf[4] !== 2 || elf[5] !== 1)
     throw new Error('This is not a 64-bit ELF program.')
-  const start = Number(elf.readBigUInt64LE(40))
-  const namesAt = elf.readUInt16LE(62)
+  const sectionTableOffset = Number(elf.readBigUInt64LE(40))
+  const nameTableIndex = elf.readUInt16LE(62)
   const sections = Array.from({ length: elf.readUInt16LE(60) }, (_, index): ElfSection => {
-    const header = Buffer.from(elf.subarray(start + index * HEADER_BYTES, start + (index + 1) * HEADER_BYTES))
+    const header = Buffer.from(
+      elf.subarray(
+        sectionTableOffset + index * SECTION_HEADER_BYTES,
+        sectionTableOffset + (index + 1) * SECTION_HEADER_BYTES,
+      ),
+    )
     const offset = Number(header.readBigUInt64LE(24))
     const size = header.readUInt32LE(4) === SHT_NOBITS ? 0 : Number(header.readBigUInt64LE(32))
-    const isKept = index === 0 || index === namesAt || (header.readBigUInt64LE(8) & SHF_ALLOC) !== 0n
-    return { header, offset, end: offset + size, isKept }
+    const shouldKeep = index === 0 || index === nameTableIndex || (header.readBigUInt64LE(8) & SHF_ALLOC) !== 0n
+    return { header, offset, end: offset + size, shouldKeep }
   })
-  const names = sections[namesAt]
-  if (names === undefined) throw new Error('This ELF program has no section name table.')
-  const loaded = Math.max(...sections.filter((section) => section.isKept && section !== names).map(({ end }) => end))
-  const kept = sections.filter(({ isKept }) => isKept)
+  const nameTable = sections[nameTableIndex]
+  if (nameTable === undefined) throw new Error('This ELF program has no section name table.')
+  const loadedEnd = Math.max(
+    ...sections.filter((section) => section.shouldKeep && section !== nameTable).map(({ end }) => end),
+  )
+  const keptSections = sections.filter(({ shouldKeep }) => shouldKeep)
   // Sections refer to each other by index, so the references must be updated.
-  const renumber = (old: number) => Math.max(0, kept.indexOf(sections[old] as ElfSection))
-  for (const { header } of kept) {
+  const renumber = (oldIndex: number) => Math.max(0, keptSections.indexOf(sections[oldIndex] as ElfSection))
+  for (const { header } of keptSections) {
     header.writeUInt32LE(renumber(header.readUInt32LE(40)), 40)
     if (header.readUInt32LE(44) < sections.length && (header.readBigUInt64LE(8) & 0x40n) !== 0n) {
       header.writeUInt32LE(renumber(header.readUInt32LE(44)), 44)
     }
   }
-  names.header.writeBigUInt64LE(BigInt(loaded), 24)
-  const text = elf.subarray(names.offset, names.end)
-  const padding = Buffer.alloc(-(loaded + text.length) & 7)
-  const stripped = Buffer.concat([elf.subarray(0, loaded), text, padding, ...kept.map(({ header }) => header)])
-  stripped.writeBigUInt64LE(BigInt(loaded + text.length + padding.length), 40)
-  stripped.writeUInt16LE(kept.length, 60)
-  stripped.writeUInt16LE(kept.indexOf(names), 62)
+  nameTable.header.writeBigUInt64LE(BigInt(loadedEnd), 24)
+  const nameTableBytes = elf.subarray(nameTable.offset, nameTable.end)
+  const padding = Buffer.alloc(-(loadedEnd + nameTableBytes.length) & 7)
+  const stripped = Buffer.concat([
+    elf.subarray(0, loadedEnd),
+    nameTableBytes,
+    padding,
+    ...keptSections.map(({ header }) => header),
+  ])
+  stripped.writeBigUInt64LE(BigInt(loadedEnd + nameTableBytes.length + padding.length), 40)
+  stripped.writeUInt16LE(keptSections.length, 60)
+  stripped.writeUInt16LE(keptSections.indexOf(nameTable), 62)
   return stripped
 }
 

@@ -21,7 +21,7 @@ export type BundledPage = {
   readonly files: ReadonlyMap<string, Buffer>
   readonly chunks: readonly OutputChunk[]
   /** The scripts that are loaded on every visit. All other scripts are loaded on demand. */
-  readonly firstScripts: readonly string[]
+  readonly initialScripts: readonly string[]
 }
 
 export async function bundlePage(brotliQuality: number = constants.BROTLI_MAX_QUALITY): Promise<BundledPage> {
@@ -44,11 +44,11 @@ export async function bundlePage(brotliQuality: number = constants.BROTLI_MAX_QU
   })
   const [entry] = output
   const chunks = output.filter((file) => file.type === 'chunk')
-  const style = styleSheet(join(WEB_SOURCE_DIR, 'style.css'))
+  const style = inlineStyleSheet(join(WEB_SOURCE_DIR, 'style.css'))
   const stylePath = `assets/style-${hash('sha256', style).slice(0, 8)}.css`
-  const plain: (readonly [string, string | Buffer])[] = [
-    ['index.html', indexHtml(entry, stylePath)],
-    ['runbook.html', runbookHtml(stylePath)],
+  const uncompressedFiles: (readonly [string, string | Buffer])[] = [
+    ['index.html', renderIndexHtml(entry, stylePath)],
+    ['runbook.html', renderRunbookHtml(stylePath)],
     [stylePath, style],
     ...chunks.map(({ fileName, code }) => [fileName, code] as const),
     ...readdirSync(join(WEB_SOURCE_DIR, 'static')).map(
@@ -56,7 +56,7 @@ export async function bundlePage(brotliQuality: number = constants.BROTLI_MAX_QU
     ),
   ]
   const files = new Map<string, Buffer>()
-  for (const [path, content] of plain) {
+  for (const [path, content] of uncompressedFiles) {
     files.set(path, Buffer.from(content))
     if (path.endsWith('.png')) continue
     files.set(`${path}.gz`, gzipSync(content, { level: constants.Z_BEST_COMPRESSION }))
@@ -65,17 +65,17 @@ export async function bundlePage(brotliQuality: number = constants.BROTLI_MAX_QU
       brotliCompressSync(content, { params: { [constants.BROTLI_PARAM_QUALITY]: brotliQuality } }),
     )
   }
-  return { files, chunks, firstScripts: [entry.fileName, ...entry.imports] }
+  return { files, chunks, initialScripts: [entry.fileName, ...entry.imports] }
 }
 
 /** Returns a style sheet with its imports inlined, because each would add a round trip before the first paint. */
-function styleSheet(file: string): string {
-  return readFileSync(file, 'utf8').replace(/^@import ["']([^"']+)["'];$/gm, (_, imported: string) => {
-    return styleSheet(createRequire(file).resolve(imported))
+function inlineStyleSheet(file: string): string {
+  return readFileSync(file, 'utf8').replace(/^@import ["']([^"']+)["'];$/gm, (_, importPath: string) => {
+    return inlineStyleSheet(createRequire(file).resolve(importPath))
   })
 }
 
-function indexHtml(entry: OutputChunk, stylePath: string): string {
+function renderIndexHtml(entry: OutputChunk, stylePath: string): string {
   const preloads = entry.imports.map((path) => `<link rel="modulepreload" href="${path}">`).join('')
   return readFileSync(join(WEB_SOURCE_DIR, 'index.html'), 'utf8')
     .replace(/"(?:\.\/)?main\.tsx"/, `"${entry.fileName}"`)
@@ -83,7 +83,7 @@ function indexHtml(entry: OutputChunk, stylePath: string): string {
     .replace('</head>', `${preloads}</head>`)
 }
 
-function runbookHtml(stylePath: string): string {
+function renderRunbookHtml(stylePath: string): string {
   return readFileSync(join(WEB_SOURCE_DIR, 'runbook.html'), 'utf8')
     .replace('"style.css"', `"${stylePath}"`)
     .replace('</main>', () => `${renderRunbook(readFileSync(RUNBOOK_FILE, 'utf8'))}</main>`)

@@ -9,7 +9,7 @@ export function renderRunbook(markdown: string): string {
   const [introduction = '', ...sections] = markdown.split(/^## /m)
   const alerts = sections.map((section) => {
     const [name = '', ...body] = section.split('\n')
-    return { name: escapeHtml(name), id: anchorOf(name), body: body.join('\n') }
+    return { name: escapeHtml(name), id: toAnchorId(name), body: body.join('\n') }
   })
   const index = alerts.map(({ name, id }) => `<li><a href="#${id}">${name}</a></li>`).join('')
   return [
@@ -21,7 +21,7 @@ export function renderRunbook(markdown: string): string {
   ].join('\n')
 }
 
-const anchorOf = (heading: string) =>
+const toAnchorId = (heading: string) =>
   heading
     .toLowerCase()
     .replace(/[^\w -]/g, '')

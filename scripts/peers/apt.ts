@@ -34,7 +34,7 @@ export class Apt {
   constructor(dir: string, signal: AbortSignal) {
     this.#dir = dir
     this.#signal = signal
-    for (const part of ['lists/partial', 'cache/archives/partial']) mkdirSync(join(dir, part), { recursive: true })
+    for (const subdir of ['lists/partial', 'cache/archives/partial']) mkdirSync(join(dir, subdir), { recursive: true })
   }
 
   static systemHasPackageLists(): boolean {
@@ -58,11 +58,11 @@ export class Apt {
     packages: readonly string[],
     status?: string,
   ): Promise<string[] | { reason: string }> {
-    const installed = status === undefined ? [] : ['-o', `Dir::State::status=${status}`]
-    const wanted = ['install', '--simulate', '--no-install-recommends', ...packages]
-    const ran = await this.#runAptGet(lists, [...installed, ...wanted])
-    if (!ran.ok) return { reason: lastAptError(ran.stderr) }
-    return [...ran.stdout.matchAll(/^Inst (\S+) (?:\[[^\]]*\] )?\((\S+)/gm)].map(([, name, version]) => {
+    const statusArgs = status === undefined ? [] : ['-o', `Dir::State::status=${status}`]
+    const installArgs = ['install', '--simulate', '--no-install-recommends', ...packages]
+    const result = await this.#runAptGet(lists, [...statusArgs, ...installArgs])
+    if (!result.ok) return { reason: lastAptError(result.stderr) }
+    return [...result.stdout.matchAll(/^Inst (\S+) (?:\[[^\]]*\] )?\((\S+)/gm)].map(([, name, version]) => {
       return `${name}=${version}`
     })
   }
@@ -70,10 +70,10 @@ export class Apt {
   async download(
     lists: 'system' | 'own',
     packages: readonly string[],
-    into: string,
+    targetDir: string,
   ): Promise<{ reason: string } | null> {
-    const ran = await this.#runAptGet(lists, ['download', '-qq', ...packages], into)
-    return ran.ok ? null : { reason: lastAptError(ran.stderr) }
+    const result = await this.#runAptGet(lists, ['download', '-qq', ...packages], targetDir)
+    return result.ok ? null : { reason: lastAptError(result.stderr) }
   }
 
   #runAptGet(lists: 'system' | 'own', args: readonly string[], cwd?: string): Promise<RunResult> {
@@ -84,8 +84,8 @@ export class Apt {
     options.push('Dir::Cache::pkgcache=pkgcache.bin', 'Dir::Cache::srcpkgcache=srcpkgcache.bin')
     if (lists === 'own') options.push(`Dir::State::lists=${this.#dir}/lists`)
     const env = { ...process.env, LC_ALL: 'C', DEBIAN_FRONTEND: 'noninteractive' }
-    const dashed = options.flatMap((option) => ['-o', option])
-    return runCommand('apt-get', [...dashed, ...args], { ...(cwd && { cwd }), signal: this.#signal, env })
+    const optionArgs = options.flatMap((option) => ['-o', option])
+    return runCommand('apt-get', [...optionArgs, ...args], { ...(cwd && { cwd }), signal: this.#signal, env })
   }
 }
 

@@ -18,32 +18,36 @@ const UNSHARE_FLAGS = ['--mount', '--pid', '--fork', '--kill-child', '--net', '-
  * installation itself.
  */
 export async function debootstrap(
-  work: string,
+  workDir: string,
   root: string,
   signal: AbortSignal,
 ): Promise<{ readonly reason: string } | null> {
-  const names = readdirSync(work).filter((name) => name.endsWith('.deb'))
-  const tool = names.find((name) => name.startsWith('debootstrap_')) ?? ''
-  const unpacked = await runCommand('dpkg-deb', ['-x', join(work, tool), join(work, 'debootstrap')], { signal })
-  if (!unpacked.ok) return { reason: `dpkg-deb: ${unpacked.stderr.trim()}` }
+  const debNames = readdirSync(workDir).filter((name) => name.endsWith('.deb'))
+  const debootstrapDeb = debNames.find((name) => name.startsWith('debootstrap_')) ?? ''
+  const extractResult = await runCommand(
+    'dpkg-deb',
+    ['-x', join(workDir, debootstrapDeb), join(workDir, 'debootstrap')],
+    { signal },
+  )
+  if (!extractResult.ok) return { reason: `dpkg-deb: ${extractResult.stderr.trim()}` }
   const release = readFileSync('/etc/os-release', 'utf8')
   const suite = /^VERSION_CODENAME=(\w+)$/m.exec(release)?.[1] ?? 'stable'
   const archive = await makePackageTarball(
-    work,
-    names.filter((name) => name !== tool),
+    workDir,
+    debNames.filter((name) => name !== debootstrapDeb),
     suite,
     signal,
   )
-  const share = join(work, 'debootstrap/usr/share/debootstrap')
-  const ran = await runCommand(
+  const shareDir = join(workDir, 'debootstrap/usr/share/debootstrap')
+  const result = await runCommand(
     'unshare',
     [
-      ...[...UNSHARE_FLAGS, 'sh', join(work, 'debootstrap/usr/sbin/debootstrap')],
+      ...[...UNSHARE_FLAGS, 'sh', join(workDir, 'debootstrap/usr/sbin/debootstrap')],
       ...['--variant=minbase', '--no-check-gpg', `--unpack-tarball=${archive}`, suite, root],
     ],
-    { signal, timeout: 0, env: { ...process.env, DEBOOTSTRAP_DIR: share, LC_ALL: 'C.UTF-8' } },
+    { signal, timeout: 0, env: { ...process.env, DEBOOTSTRAP_DIR: shareDir, LC_ALL: 'C.UTF-8' } },
   )
-  if (!ran.ok) return { reason: `debootstrap: ${(ran.stderr || ran.stdout).trim().split('\n').at(-1)}` }
+  if (!result.ok) return { reason: `debootstrap: ${(result.stderr || result.stdout).trim().split('\n').at(-1)}` }
   // Remove the files that are specific to the build machine or were needed only during the installation.
   for (const path of ['etc/dpkg/dpkg.cfg.d/making', 'etc/resolv.conf', 'etc/machine-id', 'var/cache/apt', 'dev']) {
     rmSync(join(root, path), { recursive: true, force: true })
@@ -51,7 +55,8 @@ export async function debootstrap(
   mkdirSync(join(root, 'dev'))
   mkdirSync(join(root, 'var/cache/apt/archives/partial'), { recursive: true })
   writeFileSync(join(root, 'etc/hostname'), 'debian\n')
-  for (const path of [archive, join(work, tool), join(work, 'debootstrap')]) rmSync(path, { recursive: true })
+  for (const path of [archive, join(workDir, debootstrapDeb), join(workDir, 'debootstrap')])
+    rmSync(path, { recursive: true })
   return null
 }
 
@@ -74,38 +79,38 @@ rm -f etc/dpkg/dpkg.cfg.d/making usr/sbin/policy-rc.d etc/ssh/ssh_host_* var/lib
 /** Copies the installed Debian `base` to `root`, and installs the packages in `work` there. */
 export async function extendRoot(
   base: string,
-  work: string,
+  workDir: string,
   root: string,
   signal: AbortSignal,
 ): Promise<{ readonly reason: string } | null> {
   const env = { PATH: '/usr/sbin:/usr/bin:/sbin:/bin', LC_ALL: 'C.UTF-8', DEBIAN_FRONTEND: 'noninteractive' }
-  const script = ['sh', '-ec', EXTEND_ROOT_SCRIPT, 'sh', base, work, root, DPKG_SETTINGS]
-  const ran = await runCommand('unshare', [...UNSHARE_FLAGS, ...script], { signal, timeout: 0, env })
-  return ran.ok ? null : { reason: `apt-get install: ${ran.stderr.trim().split('\n').slice(-3).join(' ')}` }
+  const script = ['sh', '-ec', EXTEND_ROOT_SCRIPT, 'sh', base, workDir, root, DPKG_SETTINGS]
+  const result = await runCommand('unshare', [...UNSHARE_FLAGS, ...script], { signal, timeout: 0, env })
+  return result.ok ? null : { reason: `apt-get install: ${result.stderr.trim().split('\n').slice(-3).join(' ')}` }
 }
 
 async function makePackageTarball(
-  work: string,
-  names: readonly string[],
+  workDir: string,
+  debNames: readonly string[],
   suite: string,
   signal: AbortSignal,
 ): Promise<string> {
-  const folder = join(work, 'packages')
+  const folder = join(workDir, 'packages')
   const write = (path: string, text: string) => {
     mkdirSync(join(folder, path, '..'), { recursive: true })
     writeFileSync(join(folder, path), text)
   }
   const archives = 'var/cache/apt/archives'
-  const name = (file: string) => file.replace(/_.*/, '')
-  write('debootstrap/debpaths', names.map((file) => `${name(file)} /${archives}/${file}\n`).join(''))
-  write('debootstrap/required', names.map(name).join(' '))
+  const toPackageName = (file: string) => file.replace(/_.*/, '')
+  write('debootstrap/debpaths', debNames.map((file) => `${toPackageName(file)} /${archives}/${file}\n`).join(''))
+  write('debootstrap/required', debNames.map(toPackageName).join(' '))
   write('debootstrap/base', '')
   write('etc/dpkg/dpkg.cfg.d/making', DPKG_SETTINGS)
   const lists = `var/lib/apt/lists/deb.debian.org_debian_dists_${suite}_main_binary`
   const { stdout } = await runCommand('dpkg', ['--print-architecture'], { signal })
   write(`${lists}-${stdout.trim()}_Packages`, '')
   mkdirSync(join(folder, archives), { recursive: true })
-  for (const file of names) renameSync(join(work, file), join(folder, archives, file))
+  for (const file of debNames) renameSync(join(workDir, file), join(folder, archives, file))
   await runCommand('tar', ['-C', folder, '-cf', `${folder}.tar`, '.'], { signal })
   rmSync(folder, { recursive: true })
   return `${folder}.tar`

@@ -19,7 +19,7 @@ export type Recipe = {
   /** Glob patterns of large files that no test needs. They are deleted after unpacking. */
   readonly without?: readonly string[]
   /** Installs a complete root file system with debootstrap into `.cache/peers/NAME/root`, in which tests can run. */
-  readonly ownRoot?: true
+  readonly needsRootFilesystem?: true
   /** The name of an earlier recipe whose root is copied as a base, which is much faster than a second debootstrap. */
   readonly basedOn?: string
   /**
@@ -27,9 +27,9 @@ export type Recipe = {
    */
   readonly alwaysUnpacked?: true
   /** Runs the program with the distribution's Python interpreter, for which its packages are built. */
-  readonly python?: true
+  readonly usesSystemPython?: true
   /** Restricts the program to the fonts in its packages, so that a page looks the same on every machine. */
-  readonly fonts?: true
+  readonly usesBundledFonts?: true
   /**
    * A command that is run once after unpacking, to check that the program works. The program is treated as missing
    * unless the output matches `says`.
@@ -65,7 +65,7 @@ export const RECIPES: readonly Recipe[] = [
     ],
     // In Debian 12, one package contains all agents and depends on the client libraries of every cloud.
     bare: ['fence-agents'],
-    python: true,
+    usesSystemPython: true,
     check: { args: ['-o', 'metadata'], says: /<resource-agent name="fence_ipmilan"/ },
   },
   // These are the fence agents for rack PDUs, the Net-SNMP programs that they run, and an snmpd that acts as the PDU.
@@ -78,7 +78,7 @@ export const RECIPES: readonly Recipe[] = [
     ],
     bare: ['fence-agents'],
     alwaysUnpacked: true,
-    python: true,
+    usesSystemPython: true,
     check: { args: ['-o', 'metadata'], says: /<resource-agent name="fence_apc_snmp"/ },
   },
   {
@@ -121,14 +121,14 @@ export const RECIPES: readonly Recipe[] = [
       BASE_DEBIAN_PACKAGES,
     ],
     bare: ['debootstrap'],
-    ownRoot: true,
+    needsRootFilesystem: true,
     check: { args: ['--version'], says: /^systemd \d/ },
   },
   // This root file system adds the software of a Proxmox host or guest. Tests log in to it, update it and reboot it.
   {
     name: 'apt-get',
     packages: [['openssh-server', 'dbus', 'python3', 'python3-apt', 'curl', 'iproute2', 'ifupdown2']],
-    ownRoot: true,
+    needsRootFilesystem: true,
     basedOn: 'systemctl',
     check: { args: ['--version'], says: /^apt \d/ },
   },
@@ -143,7 +143,7 @@ export const RECIPES: readonly Recipe[] = [
     also: ['ansible', 'ansible-config', 'ansible-doc', 'ansible-galaxy', 'ansible-inventory', 'ansible-lint'],
     packages: [['ansible-core', 'ansible-lint']],
     alwaysUnpacked: true,
-    python: true,
+    usesSystemPython: true,
     check: { args: ['--version'], says: /ansible-playbook \[core/ },
   },
   { name: 'shellcheck', packages: [['shellcheck']], check: { args: ['--version'], says: /ShellCheck/ } },
@@ -211,7 +211,7 @@ export const RECIPES: readonly Recipe[] = [
     // has it.
     packages: [['chromium']],
     bare: ['chromium-common', 'fonts-roboto-unhinted', 'fonts-dejavu-core'],
-    fonts: true,
+    usesBundledFonts: true,
     check: { args: ['--version'], says: /^Chromium \d/ },
   },
 ]

@@ -44,117 +44,125 @@ export async function unpackRecipe(
   signal: AbortSignal,
   report: (line: string) => void,
 ): Promise<PeerLocation> {
-  const home = join(cache, recipe.name)
+  const installDir = join(cache, recipe.name)
   const stamp = recipeFingerprint(recipe)
-  const wrapper = join(home, 'run', recipe.name)
-  if (readFileIfExists(join(home, 'stamp')) === stamp) {
-    const broken = readFileIfExists(join(home, 'broken'))
-    return broken === undefined ? { path: wrapper } : { reason: broken }
+  const wrapper = join(installDir, 'run', recipe.name)
+  if (readFileIfExists(join(installDir, 'stamp')) === stamp) {
+    const failureReason = readFileIfExists(join(installDir, 'broken'))
+    return failureReason === undefined ? { path: wrapper } : { reason: failureReason }
   }
   if (!isExecutable('/usr/bin/apt-get') || !isExecutable('/usr/bin/dpkg-deb')) {
     return { reason: `${recipe.name} is not installed, and cannot be downloaded without apt` }
   }
   report(`test peers: unpacking ${recipe.name} into the cache (once)`)
-  const work = mkdtempSync(join(cache, 'unpacking-'))
+  const workDir = mkdtempSync(join(cache, 'unpacking-'))
   try {
-    const fetched = await fetchDebs(recipe, apt, work)
-    if (fetched) return fetched
-    const made = await installAndVerify(recipe, work, signal)
+    const fetchFailure = await fetchDebs(recipe, apt, workDir)
+    if (fetchFailure) return fetchFailure
+    const installFailure = await installAndVerify(recipe, workDir, signal)
     // Failures are cached too, so that a program that cannot run here is not downloaded again each time.
-    if (made) writeFileSync(join(work, 'broken'), made.reason)
-    writeFileSync(join(work, 'stamp'), stamp)
-    rmSync(home, { recursive: true, force: true })
-    renameSync(work, home)
-    return made ?? { path: wrapper }
+    if (installFailure) writeFileSync(join(workDir, 'broken'), installFailure.reason)
+    writeFileSync(join(workDir, 'stamp'), stamp)
+    rmSync(installDir, { recursive: true, force: true })
+    renameSync(workDir, installDir)
+    return installFailure ?? { path: wrapper }
   } catch (error) {
     // A concurrent run may have unpacked the program in the meantime.
     if (existsSync(wrapper)) return { path: wrapper }
     return { reason: `${recipe.name} could not be unpacked: ${(error as Error).message}` }
   } finally {
-    rmSync(work, { recursive: true, force: true })
+    rmSync(workDir, { recursive: true, force: true })
   }
 }
 
 /** Downloads the packages using the system's package lists, or private lists if those are missing or stale. */
-async function fetchDebs(recipe: Recipe, apt: Apt, into: string): Promise<{ reason: string } | null> {
+async function fetchDebs(recipe: Recipe, apt: Apt, targetDir: string): Promise<{ reason: string } | null> {
   let reason = 'apt has no package lists'
-  const base = baseRootPath(recipe, into)
-  const status = base ? join(base, 'var/lib/dpkg/status') : recipe.ownRoot && '/dev/null'
+  const base = baseRootPath(recipe, targetDir)
+  const status = base ? join(base, 'var/lib/dpkg/status') : recipe.needsRootFilesystem && '/dev/null'
   if (status && !existsSync(status)) return { reason: `it needs the root of ${recipe.basedOn}, which is missing` }
   for (const lists of ['system', 'own'] as const) {
     if (lists === 'system' && !Apt.systemHasPackageLists()) continue
     if (lists === 'own' && !(await apt.updatePrivateLists())) return { reason: 'apt could not fetch its package lists' }
     for (const group of recipe.packages.length > 0 ? recipe.packages : [[]]) {
-      const wanted = group.length > 0 ? await apt.missing(lists, group, status) : []
-      if ('reason' in wanted) {
-        reason = wanted.reason
+      const missingPackages = group.length > 0 ? await apt.missing(lists, group, status) : []
+      if ('reason' in missingPackages) {
+        reason = missingPackages.reason
         continue
       }
       // The first package of the group is downloaded even if it is installed, as `PEERS_UNPACK=1` requires.
-      const first = group.slice(0, 1).filter((name) => !wanted.some((known) => known.startsWith(`${name}=`)))
-      const failed = await apt.download(lists, [...first, ...wanted, ...(recipe.bare ?? [])], into)
-      if (!failed) return null
-      reason = failed.reason
+      const mainPackage = group
+        .slice(0, 1)
+        .filter((name) => !missingPackages.some((packageSpec) => packageSpec.startsWith(`${name}=`)))
+      const failure = await apt.download(lists, [...mainPackage, ...missingPackages, ...(recipe.bare ?? [])], targetDir)
+      if (!failure) return null
+      reason = failure.reason
     }
   }
   return { reason }
 }
 
-function baseRootPath(recipe: Recipe, work: string): string | undefined {
-  return recipe.basedOn && join(work, '..', recipe.basedOn, 'root')
+function baseRootPath(recipe: Recipe, workDir: string): string | undefined {
+  return recipe.basedOn && join(workDir, '..', recipe.basedOn, 'root')
 }
 
-async function installAndVerify(recipe: Recipe, work: string, signal: AbortSignal): Promise<{ reason: string } | null> {
-  const root = join(work, 'root')
-  const base = baseRootPath(recipe, work)
-  const failed = base
-    ? await extendRoot(base, work, root, signal)
-    : await (recipe.ownRoot ? debootstrap : extractDebs)(work, root, signal)
-  if (failed) return failed
+async function installAndVerify(
+  recipe: Recipe,
+  workDir: string,
+  signal: AbortSignal,
+): Promise<{ reason: string } | null> {
+  const root = join(workDir, 'root')
+  const base = baseRootPath(recipe, workDir)
+  const failure = base
+    ? await extendRoot(base, workDir, root, signal)
+    : await (recipe.needsRootFilesystem ? debootstrap : extractDebs)(workDir, root, signal)
+  if (failure) return failure
   rmSync(join(root, 'usr/share/doc'), { recursive: true, force: true })
   rmSync(join(root, 'usr/share/man'), { recursive: true, force: true })
   for (const path of globSync([...(recipe.without ?? [])], { cwd: root })) rmSync(join(root, path), { recursive: true })
-  if (recipe.fonts) writeFileSync(join(root, 'fonts.conf'), FONTS_CONF)
-  mkdirSync(join(work, 'run'))
+  if (recipe.usesBundledFonts) writeFileSync(join(root, 'fonts.conf'), FONTS_CONF)
+  mkdirSync(join(workDir, 'run'))
   for (const name of [recipe.name, ...(recipe.also ?? [])]) {
     const program = PROGRAM_DIRS.map((dir) => join(dir, name)).find((path) => existsSync(join(root, path)))
     if (program === undefined) return { reason: `the packages do not contain the program ${name}` }
-    writeFileSync(join(work, 'run', name), wrapperScript(recipe, program, root), { mode: 0o755 })
+    writeFileSync(join(workDir, 'run', name), renderWrapperScript(recipe, program, root), { mode: 0o755 })
   }
-  const wrapper = join(work, 'run', recipe.name)
-  const ran = await runCommand(wrapper, recipe.check.args, { signal })
-  if (recipe.check.says.test(ran.stdout + ran.stderr)) return null
-  const lines = (ran.stderr || ran.stdout).trim().split('\n')
+  const wrapper = join(workDir, 'run', recipe.name)
+  const result = await runCommand(wrapper, recipe.check.args, { signal })
+  if (recipe.check.says.test(result.stdout + result.stderr)) return null
+  const lines = (result.stderr || result.stdout).trim().split('\n')
   return { reason: `${recipe.name} was unpacked but does not run here: ${lines.at(-1)}` }
 }
 
 /** Extracts all packages in `work` into `root` without running their maintainer scripts. */
-async function extractDebs(work: string, root: string, signal: AbortSignal): Promise<{ reason: string } | null> {
-  for (const deb of readdirSync(work).filter((name) => name.endsWith('.deb'))) {
-    const ran = await runCommand('dpkg-deb', ['-x', join(work, deb), root], { signal })
-    if (!ran.ok) return { reason: `dpkg-deb: ${ran.stderr.trim()}` }
-    rmSync(join(work, deb))
+async function extractDebs(workDir: string, root: string, signal: AbortSignal): Promise<{ reason: string } | null> {
+  for (const deb of readdirSync(workDir).filter((name) => name.endsWith('.deb'))) {
+    const result = await runCommand('dpkg-deb', ['-x', join(workDir, deb), root], { signal })
+    if (!result.ok) return { reason: `dpkg-deb: ${result.stderr.trim()}` }
+    rmSync(join(workDir, deb))
   }
   return null
 }
 
 /** Returns a wrapper script that uses paths relative to itself, so that the checkout can be moved. */
-function wrapperScript(recipe: Recipe, program: string, root: string): string {
+function renderWrapperScript(recipe: Recipe, program: string, root: string): string {
   const libraries = ['usr/lib', 'lib'].flatMap((dir) => {
     const folders = existsSync(join(root, dir)) ? readdirSync(join(root, dir)) : []
-    const native = folders.filter((name) => name.includes('-linux-gnu'))
+    const multiarchDirs = folders.filter((name) => name.includes('-linux-gnu'))
     // Add the pulseaudio directory to the library path, because libpulse otherwise looks for one of its own libraries
     // at an absolute path.
-    const pulse = native.map((name) => join(name, 'pulseaudio')).filter((name) => existsSync(join(root, dir, name)))
-    return [...native, ...pulse, ''].map((name) => join('$root', dir, name).replace(/\/$/, ''))
+    const pulseaudioDirs = multiarchDirs
+      .map((name) => join(name, 'pulseaudio'))
+      .filter((name) => existsSync(join(root, dir, name)))
+    return [...multiarchDirs, ...pulseaudioDirs, ''].map((name) => join('$root', dir, name).replace(/\/$/, ''))
   })
   const lines = [
     '#!/bin/sh',
     'root=$(CDPATH= cd -- "$(dirname -- "$(readlink -f -- "$0")")/../root" && pwd)',
     `export LD_LIBRARY_PATH="${libraries.join(':')}\${LD_LIBRARY_PATH:+:$LD_LIBRARY_PATH}"`,
   ]
-  if (recipe.fonts) lines.push('export FONTCONFIG_FILE="$root/fonts.conf"')
-  if (recipe.python) {
+  if (recipe.usesBundledFonts) lines.push('export FONTCONFIG_FILE="$root/fonts.conf"')
+  if (recipe.usesSystemPython) {
     lines.push(
       'export PYTHONDONTWRITEBYTECODE= PYTHONPYCACHEPREFIX="$root/../compiled"',
       'export PYTHONPATH="$root/usr/share/fence:$root/usr/lib/python3/dist-packages"',

@@ -11,11 +11,11 @@ const root = fileURLToPath(new URL('../..', import.meta.url))
  * would otherwise run the sources instead of the build.
  */
 export function buildProgram(): string {
-  const home = mkdtempSync(join(tmpdir(), 'watchdog-built-'))
-  process.once('exit', () => rmSync(home, { recursive: true, force: true }))
-  chmodSync(home, 0o755)
-  execFileSync(join(root, 'bin/node'), [join(root, 'scripts/build.ts'), join(home, 'dist')])
-  for (const part of ['bin', 'package.json']) cpSync(join(root, part), join(home, part), { recursive: true })
-  symlinkSync(join(root, 'node_modules'), join(home, 'node_modules'))
-  return home
+  const buildDir = mkdtempSync(join(tmpdir(), 'watchdog-built-'))
+  process.once('exit', () => rmSync(buildDir, { recursive: true, force: true }))
+  chmodSync(buildDir, 0o755)
+  execFileSync(join(root, 'bin/node'), [join(root, 'scripts/build.ts'), join(buildDir, 'dist')])
+  for (const entry of ['bin', 'package.json']) cpSync(join(root, entry), join(buildDir, entry), { recursive: true })
+  symlinkSync(join(root, 'node_modules'), join(buildDir, 'node_modules'))
+  return buildDir
 }

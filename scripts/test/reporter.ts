@@ -1,6 +1,6 @@
 import { writeFileSync } from 'node:fs'
 import type { Reporter, SerializedError, TestCase, TestModule } from 'vitest/node'
-import { SUMMARY_FILE_VARIABLE, type Summary, type TestWithReason } from './summary.ts'
+import { SUMMARY_FILE_VARIABLE, type TestRunSummary, type TestWithReason } from './summary.ts'
 
 type ConsoleLog = Parameters<NonNullable<Reporter['onUserConsoleLog']>>[0]
 
@@ -11,7 +11,7 @@ const PROGRESS_INTERVAL_MS = 15_000
  * `context.skip(note)`. If a whole `describe` is skipped, its file prints a console warning that starts with "skipped".
  */
 export default class SummaryReporter implements Reporter {
-  readonly #warnings = new Map<string, string[]>()
+  readonly #skipReasonsByFile = new Map<string, string[]>()
   readonly #startMs = performance.now()
   #fileCount = 0
   #filesDone = 0
@@ -34,14 +34,14 @@ export default class SummaryReporter implements Reporter {
 
   onUserConsoleLog({ content }: ConsoleLog): void {
     for (const [, reason = '', file = ''] of content.matchAll(/^\W*skip\w*\W*(.*)\n {2}in (.*)$/gim)) {
-      this.#warnings.set(file, [...(this.#warnings.get(file) ?? []), reason])
+      this.#skipReasonsByFile.set(file, [...(this.#skipReasonsByFile.get(file) ?? []), reason])
     }
   }
 
-  onTestRunEnd(modules: readonly TestModule[], unhandled: readonly SerializedError[]): void {
+  onTestRunEnd(modules: readonly TestModule[], unhandledErrors: readonly SerializedError[]): void {
     const file = process.env[SUMMARY_FILE_VARIABLE]
     if (file === undefined) return
-    const failed: TestWithReason[] = unhandled.map((error) => ({
+    const failed: TestWithReason[] = unhandledErrors.map((error) => ({
       name: 'an error outside of any test',
       why: firstLine(error),
     }))
@@ -49,14 +49,14 @@ export default class SummaryReporter implements Reporter {
     let passed = 0
     for (const module of modules) {
       // If a file cannot be loaded or a setup hook fails, its tests are not counted, so the error is reported instead.
-      const hooks = [...module.children.allSuites()].flatMap((suite) => {
+      const hookFailures = [...module.children.allSuites()].flatMap((suite) => {
         return suite
           .errors()
           .map((error) => ({ name: `${module.relativeModuleId} > ${suite.fullName}`, why: firstLine(error) }))
       })
       failed.push(
         ...module.errors().map((error) => ({ name: module.relativeModuleId, why: firstLine(error) })),
-        ...hooks,
+        ...hookFailures,
       )
       for (const test of module.children.allTests()) {
         const result = test.result()
@@ -66,7 +66,7 @@ export default class SummaryReporter implements Reporter {
         else skipped.push({ name, why: this.#skipReason(module, test) })
       }
     }
-    writeFileSync(file, JSON.stringify({ passed, failed, skipped } satisfies Summary))
+    writeFileSync(file, JSON.stringify({ passed, failed, skipped } satisfies TestRunSummary))
   }
 
   #skipReason(module: TestModule, test: TestCase): string {
@@ -75,7 +75,7 @@ export default class SummaryReporter implements Reporter {
     for (let suite = test.parent; suite.type === 'suite'; suite = suite.parent) {
       if (suite.errors().length > 0) return 'its set-up failed'
     }
-    return this.#warnings.get(module.moduleId)?.join('; ') ?? 'no reason given'
+    return this.#skipReasonsByFile.get(module.moduleId)?.join('; ') ?? 'no reason given'
   }
 }
 

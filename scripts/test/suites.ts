@@ -36,7 +36,7 @@ const SLOW_TEST_PATTERNS = [
   'src/engine/reboots/reading-journals.test.ts',
   'src/http/{access/access,hooks/hooks-fuzz}.test.ts',
   'src/drivers/channels/{text-parts,ntfy/notifier,webhook/notifier}.test.ts',
-  'src/clients/proxmox/asking/asking.test.ts',
+  'src/clients/proxmox/client/asking.test.ts',
   'src/store/{open,**/*.property}.test.ts',
   'test/golden/config/released.test.ts',
   'test/power-devices/kasa/protocols.test.ts',
@@ -65,33 +65,34 @@ export const DEEP_TEST_FILES: Readonly<Record<string, Readonly<Record<string, st
   'test/sim/what-if/predictions.test.ts': { WHAT_IF_CLUSTERS: '4000' },
 }
 
-export const matches = (file: string, patterns: readonly string[]) => patterns.some((one) => matchesGlob(file, one))
+export const matchesAnyGlob = (file: string, patterns: readonly string[]) =>
+  patterns.some((pattern) => matchesGlob(file, pattern))
 
 /**
  * Returns the test files of a suite, or all of them, relative to the repository root. The `system` suite contains every
  * file that `quick` does not.
  */
-export function testFiles(suite?: string): string[] {
+export function listTestFiles(suite?: string): string[] {
   if (suite === 'deep') return Object.keys(DEEP_TEST_FILES)
-  const all = globSync('{src,test}/**/*.test.ts', { cwd: root }).sort()
-  if (!suite) return all
+  const allFiles = globSync('{src,test}/**/*.test.ts', { cwd: root }).sort()
+  if (!suite) return allFiles
   const isQuick = (file: string) =>
-    matches(file, QUICK_TEST_PATTERNS) && !matches(file, SLOW_TEST_PATTERNS) && !needsPeers(file)
-  return all.filter((file) => file === CONTRACT_TEST_FILE || isQuick(file) === (suite === 'quick'))
+    matchesAnyGlob(file, QUICK_TEST_PATTERNS) && !matchesAnyGlob(file, SLOW_TEST_PATTERNS) && !needsPeers(file)
+  return allFiles.filter((file) => file === CONTRACT_TEST_FILE || isQuick(file) === (suite === 'quick'))
 }
 
 /**
  * Reports whether a test file needs a third-party program, either directly or through the test helpers that it imports.
  */
 export function needsPeers(file: string): boolean {
-  const reached = new Set([file])
-  for (const one of reached) {
-    for (const [, path = ''] of readFileSync(join(root, one), 'utf8').matchAll(
+  const visited = new Set([file])
+  for (const importer of visited) {
+    for (const [, path = ''] of readFileSync(join(root, importer), 'utf8').matchAll(
       /^(?:import|export|\}).* '(\..*\.ts)'$/gm,
     )) {
-      const imported = join(dirname(one), path)
-      if (imported.startsWith('test/')) reached.add(imported)
+      const imported = join(dirname(importer), path)
+      if (imported.startsWith('test/')) visited.add(imported)
     }
   }
-  return reached.has('test/peers/find-peer.ts')
+  return visited.has('test/peers/find-peer.ts')
 }

@@ -1,7 +1,7 @@
 export type TestWithReason = { readonly name: string; readonly why: string }
 
 /** The results of a test run, including the names and reasons of failed and skipped tests. */
-export type Summary = {
+export type TestRunSummary = {
   readonly passed: number
   readonly failed: readonly TestWithReason[]
   readonly skipped: readonly TestWithReason[]
@@ -11,7 +11,7 @@ export type Summary = {
 export const SUMMARY_FILE_VARIABLE = 'TEST_SUMMARY_FILE'
 
 /** Returns the summary of `npm test`, which lists the skipped and failed tests and ends with a line of counts. */
-export function formatSummary(summary: Summary): string[] {
+export function formatSummary(summary: TestRunSummary): string[] {
   const lines: string[] = ['']
   for (const [why, [first, ...others]] of Map.groupBy(summary.skipped, ({ why }) => why)) {
     lines.push(`skipped: ${first?.name}${others.length > 0 ? `, and ${others.length} more` : ''} (${why})`)

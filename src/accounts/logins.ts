@@ -12,13 +12,13 @@ import type {
 import type { AccountStore, StoredSession } from '../ports/account-store.ts'
 import type { Clock } from '../ports/clock.ts'
 import type { OpenId, OpenIdSettings } from './openid.ts'
-import { hasProxySecret, type ProxySettings, proxyUser } from './proxy.ts'
-import { roleOf } from './roles.ts'
+import { authenticateProxyUser, hasProxySecret, type ProxySettings } from './proxy.ts'
+import { resolveRole } from './roles.ts'
 import { deriveSecret, digest, TOKEN_PREFIX, verifyPassword } from './secrets.ts'
 import { Sessions } from './sessions.ts'
 import { LoginThrottle } from './throttle.ts'
 
-export type LoginServiceOptions = {
+export type LoginServiceDeps = {
   readonly store: AccountStore
   readonly clock: Clock
   /** Returns the login settings of the current configuration. */
@@ -26,57 +26,59 @@ export type LoginServiceOptions = {
   readonly log: (level: 'info' | 'warn', sentence: string) => void
 }
 
-const WARN_EVERY_MS = 10_000
-const NO_PROVIDER = failure('not-configured', 'No identity provider is configured.')
+const WARNING_INTERVAL_MS = 10_000
+const NO_PROVIDER_FAILURE = failure('not-configured', 'No identity provider is configured.')
 
 /**
  * Implements all login methods, which are independent of each other. Nothing is cached, so a revoked credential fails
  * on its next request.
  */
 export class LoginService implements LoginManager {
-  readonly #options: LoginServiceOptions
+  readonly #deps: LoginServiceDeps
   readonly #sessions: Sessions
   readonly #throttle: LoginThrottle
   readonly #lastWarningMsByTopic = new Map<string, number>()
   #openId: Promise<OpenId> | undefined
 
-  constructor(parts: LoginServiceOptions) {
-    this.#options = parts
-    this.#sessions = new Sessions(parts.store, parts.clock)
-    this.#throttle = new LoginThrottle(parts.clock)
+  constructor(deps: LoginServiceDeps) {
+    this.#deps = deps
+    this.#sessions = new Sessions(deps.store, deps.clock)
+    this.#throttle = new LoginThrottle(deps.clock)
   }
 
-  ways() {
-    const users = this.#options.store.list('user')
-    const { openId } = this.#options.settings()
+  loginMethods() {
+    const users = this.#deps.store.list('user')
+    const { openId } = this.#deps.settings()
     // If the accounts cannot be read, the password form is still offered so that a login attempt reports the error.
     return { password: !users.ok || users.value.length > 0, openId: openId && { label: openId.label } }
   }
 
-  identify(shown: Credentials): AuthenticationResult {
-    const token = /^Bearer +(\S+)$/i.exec(shown.header('authorization') ?? '')?.[1]
+  identify(credentials: Credentials): AuthenticationResult {
+    const token = /^Bearer +(\S+)$/i.exec(credentials.header('authorization') ?? '')?.[1]
     if (token?.startsWith(TOKEN_PREFIX)) return this.#authenticateToken(token)
-    const own = shown.session === undefined ? {} : this.#authenticateSession(shown.session)
-    const { proxy } = this.#options.settings()
-    return own.identity !== undefined || proxy === undefined ? own : { ...own, ...proxyUser(shown, proxy) }
+    const sessionResult = credentials.session === undefined ? {} : this.#authenticateSession(credentials.session)
+    const { proxy } = this.#deps.settings()
+    return sessionResult.identity !== undefined || proxy === undefined
+      ? sessionResult
+      : { ...sessionResult, ...authenticateProxyUser(credentials, proxy) }
   }
 
-  isFromProxy(shown: Credentials): boolean {
-    const { proxy } = this.#options.settings()
-    return proxy !== undefined && hasProxySecret(shown, proxy)
+  isFromProxy(credentials: Credentials): boolean {
+    const { proxy } = this.#deps.settings()
+    return proxy !== undefined && hasProxySecret(credentials, proxy)
   }
 
   async logIn(name: string, password: string, source: string): Promise<Result<NewSession, LoginFailure>> {
-    const found = this.#options.store.user(name.trim())
+    const found = this.#deps.store.user(name.trim())
     if (!found.ok) return failure('unavailable', this.#reportUnreadableStore(found))
     const user = found.value ?? { name, hash: '' }
-    const checked = await this.#throttle.attempt(source, () => verifyPassword(password, user.hash))
-    if (!checked.ok) {
+    const verification = await this.#throttle.attempt(source, () => verifyPassword(password, user.hash))
+    if (!verification.ok) {
       // An unknown name is not logged, because it may be a password typed into the wrong field.
       this.#warn('password', `Login as ${found.value?.name ?? 'an unknown user'} from ${source} failed.`)
-      return checked
+      return verification
     }
-    this.#options.log('info', `${user.name} logged in from ${source}.`)
+    this.#deps.log('info', `${user.name} logged in from ${source}.`)
     return { ok: true, ...this.#sessions.open({ name: user.name, via: 'password', basis: digest(user.hash) }) }
   }
 
@@ -85,33 +87,33 @@ export class LoginService implements LoginManager {
   }
 
   async startOpenId(redirectUri: string) {
-    const { openId } = this.#options.settings()
-    if (openId === undefined) return NO_PROVIDER
-    const started = await (await this.#loadOpenIdClient()).start(openId, redirectUri)
-    return started.ok ? started : this.#logFailure(started)
+    const { openId } = this.#deps.settings()
+    if (openId === undefined) return NO_PROVIDER_FAILURE
+    const result = await (await this.#loadOpenIdClient()).start(openId, redirectUri)
+    return result.ok ? result : this.#logFailure(result)
   }
 
   async finishOpenId(callback: URL, attempt: string): Promise<Result<NewSession, OpenIdFailure>> {
-    const { openId } = this.#options.settings()
-    if (openId === undefined) return NO_PROVIDER
-    const person = await (await this.#loadOpenIdClient()).finish(openId, callback, attempt)
-    if (!person.ok) return this.#logFailure(person)
-    const { name, groups } = person
-    if (roleOf(groups, openId) === undefined) {
+    const { openId } = this.#deps.settings()
+    if (openId === undefined) return NO_PROVIDER_FAILURE
+    const userResult = await (await this.#loadOpenIdClient()).finish(openId, callback, attempt)
+    if (!userResult.ok) return this.#logFailure(userResult)
+    const { name, groups } = userResult
+    if (resolveRole(groups, openId) === undefined) {
       const sentence = `${name} has no role in http.openId: their ${openId.groupsClaim} claim is ${JSON.stringify(groups)}.`
       return this.#logFailure(failure('no-role', sentence))
     }
-    this.#options.log('info', `${name} logged in through ${openId.issuer}.`)
+    this.#deps.log('info', `${name} logged in through ${openId.issuer}.`)
     const basis = JSON.stringify([openId.issuer, ...groups])
     return { ok: true, ...this.#sessions.open({ name, via: 'openid', basis }) }
   }
 
   #authenticateToken(token: string): AuthenticationResult {
-    const found = this.#options.store.token(digest(token))
+    const found = this.#deps.store.token(digest(token))
     if (!found.ok) return { problem: this.#reportUnreadableStore(found) }
     if (found.value === undefined) return { problem: 'The API token is invalid or has been removed.' }
     const { name, role, expiresMs } = found.value
-    if (expiresMs !== undefined && expiresMs <= this.#options.clock.now().wallMs) {
+    if (expiresMs !== undefined && expiresMs <= this.#deps.clock.now().wallMs) {
       const expired = `The API token ${name} expired at ${new Date(expiresMs).toISOString()}.`
       const problem = `${expired} Replace it with \`tokens remove ${name}\` and \`tokens add ${name}\`.`
       this.#warn('token', problem)
@@ -131,12 +133,12 @@ export class LoginService implements LoginManager {
 
   #currentRole({ name, via, basis }: StoredSession): Role | undefined {
     if (via === 'password') {
-      const user = this.#options.store.user(name)
+      const user = this.#deps.store.user(name)
       return user.ok && user.value !== undefined && digest(user.value.hash) === basis ? user.value.role : undefined
     }
-    const { openId } = this.#options.settings()
+    const { openId } = this.#deps.settings()
     const [issuer, ...groups] = [parseJson(basis)].flat().map(String)
-    return openId !== undefined && openId.issuer === issuer ? roleOf(groups, openId) : undefined
+    return openId !== undefined && openId.issuer === issuer ? resolveRole(groups, openId) : undefined
   }
 
   #loadOpenIdClient(): Promise<OpenId> {
@@ -149,16 +151,16 @@ export class LoginService implements LoginManager {
     return 'Could not load the user accounts. See the watchdog’s log for details.'
   }
 
-  #logFailure(failed: OpenIdFailure): OpenIdFailure {
-    this.#warn(failed.code, failed.sentence)
-    return failed
+  #logFailure(error: OpenIdFailure): OpenIdFailure {
+    this.#warn(error.code, error.sentence)
+    return error
   }
 
   /** Logs a rate-limited warning, so that unauthenticated clients cannot flood the log. */
   #warn(topic: string, sentence: string): void {
-    const nowMs = this.#options.clock.now().monoMs
-    if (nowMs - (this.#lastWarningMsByTopic.get(topic) ?? Number.NEGATIVE_INFINITY) < WARN_EVERY_MS) return
+    const nowMs = this.#deps.clock.now().monoMs
+    if (nowMs - (this.#lastWarningMsByTopic.get(topic) ?? Number.NEGATIVE_INFINITY) < WARNING_INTERVAL_MS) return
     this.#lastWarningMsByTopic.set(topic, nowMs)
-    this.#options.log('warn', sentence)
+    this.#deps.log('warn', sentence)
   }
 }

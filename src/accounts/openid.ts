@@ -43,8 +43,8 @@ export class OpenId {
   }
 
   finish(settings: OpenIdSettings, callback: URL, attempt: string) {
-    return this.#withProvider(settings, async (provider, login): Promise<OpenIdUser> => {
-      const tokens = await login.send(() =>
+    return this.#withProvider(settings, async (provider, authenticator): Promise<OpenIdUser> => {
+      const tokens = await authenticator.send(() =>
         client.authorizationCodeGrant(provider, callback, {
           expectedState: deriveSecret(attempt, 'state'),
           expectedNonce: deriveSecret(attempt, 'nonce'),
@@ -52,13 +52,16 @@ export class OpenId {
         }),
       )
       // The claims are always present, because openid-client requires an ID token whenever a nonce is expected.
-      const id = tokens.claims() as client.IDToken
+      const idClaims = tokens.claims() as client.IDToken
       // Many providers put only the subject in the ID token and serve the other claims from the userinfo endpoint.
-      const isComplete = settings.groupsClaim in id && 'preferred_username' in id
-      const hasMore = !isComplete && provider.serverMetadata().userinfo_endpoint !== undefined
-      const claims = { ...(hasMore ? await client.fetchUserInfo(provider, tokens.access_token, id.sub) : {}), ...id }
+      const isComplete = settings.groupsClaim in idClaims && 'preferred_username' in idClaims
+      const needsUserInfo = !isComplete && provider.serverMetadata().userinfo_endpoint !== undefined
+      const claims = {
+        ...(needsUserInfo ? await client.fetchUserInfo(provider, tokens.access_token, idClaims.sub) : {}),
+        ...idClaims,
+      }
       return {
-        name: [claims.preferred_username, claims.email].find(isNonEmptyString) ?? id.sub,
+        name: [claims.preferred_username, claims.email].find(isNonEmptyString) ?? idClaims.sub,
         groups: [(claims as client.IDToken)[settings.groupsClaim]].flat().filter(isNonEmptyString),
       }
     })
@@ -70,7 +73,7 @@ export class OpenId {
    */
   async #withProvider<Value>(
     { issuer, clientId, clientSecret }: OpenIdSettings,
-    use: (provider: client.Configuration, login: ClientAuthenticator) => Promise<Value>,
+    use: (provider: client.Configuration, authenticator: ClientAuthenticator) => Promise<Value>,
   ): Promise<Result<Value, OpenIdFailure>> {
     if (this.#callsInFlight >= MAX_OPENID_CALLS) {
       return failure('unreachable', `${MAX_OPENID_CALLS} logins are already waiting for a response from ${issuer}.`)
@@ -79,13 +82,13 @@ export class OpenId {
     let provider: client.Configuration | undefined
     try {
       const url = new URL(issuer)
-      const login = new ClientAuthenticator(clientId, clientSecret.reveal())
-      provider = await client.discovery(url, clientId, undefined, login.authenticate, {
+      const authenticator = new ClientAuthenticator(clientId, clientSecret.reveal())
+      provider = await client.discovery(url, clientId, undefined, authenticator.authenticate, {
         timeout: TIMEOUT_S,
         // The configuration allows plain HTTP only for a provider on this machine.
         execute: url.protocol === 'http:' ? [client.allowInsecureRequests] : [],
       })
-      return { ok: true, ...(await use(provider, login)) }
+      return { ok: true, ...(await use(provider, authenticator)) }
     } catch (error) {
       const code = provider === undefined ? 'unreachable' : 'refused'
       return failure(code, `Login through ${issuer} failed: ${describeOpenIdError(error)}.`)
@@ -125,10 +128,10 @@ class ClientAuthenticator {
     try {
       return await request()
     } catch (error) {
-      const mayBeMisread =
+      const mayBeEncodingError =
         error instanceof client.WWWAuthenticateChallengeError ||
         (error instanceof client.ResponseBodyError && error.error !== 'invalid_grant')
-      if (!this.#neededUrlEncoding || !mayBeMisread) throw error
+      if (!this.#neededUrlEncoding || !mayBeEncodingError) throw error
       this.#sendsSecretInBody = true
       return request()
     }

@@ -1,6 +1,6 @@
 import { type Revealable, SecretMissing } from '../config/secret.ts'
 import type { AuthenticationResult, Credentials } from '../ports/access.ts'
-import { type RoleGroups, roleOf } from './roles.ts'
+import { type RoleGroups, resolveRole } from './roles.ts'
 import { constantTimeEquals, deriveSecret } from './secrets.ts'
 
 export type ProxySettings = RoleGroups & {
@@ -15,10 +15,10 @@ const SECRET_HEADER = 'X-Proxy-Secret'
 /**
  * Reports whether the request carries the proxy's secret. If the configured secret is unreadable, no request matches.
  */
-export function hasProxySecret(shown: Credentials, { secret }: ProxySettings): boolean {
-  const given = shown.header(SECRET_HEADER)
+export function hasProxySecret(credentials: Credentials, { secret }: ProxySettings): boolean {
+  const headerValue = credentials.header(SECRET_HEADER)
   try {
-    return given !== undefined && constantTimeEquals(given, secret.reveal())
+    return headerValue !== undefined && constantTimeEquals(headerValue, secret.reveal())
   } catch (error) {
     if (error instanceof SecretMissing) return false
     throw error
@@ -29,19 +29,19 @@ export function hasProxySecret(shown: Credentials, { secret }: ProxySettings): b
  * Returns the user that an authenticating proxy names. Anyone can send these headers, so the proxy's secret is
  * required.
  */
-export function proxyUser(shown: Credentials, settings: ProxySettings): AuthenticationResult {
+export function authenticateProxyUser(credentials: Credentials, settings: ProxySettings): AuthenticationResult {
   // Proxies send UTF-8, and Node reads headers as Latin-1.
-  const text = (header: string) => Buffer.from(shown.header(header) ?? '', 'latin1').toString()
-  const name = text(settings.userHeader)
+  const readHeader = (header: string) => Buffer.from(credentials.header(header) ?? '', 'latin1').toString()
+  const name = readHeader(settings.userHeader)
   if (name === '') return {}
-  if (!hasProxySecret(shown, settings)) {
+  if (!hasProxySecret(credentials, settings)) {
     return { problem: `The proxy sent a user name, but its ${SECRET_HEADER} header does not match http.proxy.secret.` }
   }
-  const groups = text(settings.groupsHeader)
+  const groups = readHeader(settings.groupsHeader)
     .split(settings.groupsSeparator)
     .map((group) => group.trim())
-  const role = roleOf(groups, settings)
+  const role = resolveRole(groups, settings)
   if (role === undefined)
     return { problem: `${name} is not in any group listed in http.proxy.operators or http.proxy.viewers.` }
-  return { identity: { name, role, via: 'proxy' }, csrf: deriveSecret(text(SECRET_HEADER), `csrf ${name}`) }
+  return { identity: { name, role, via: 'proxy' }, csrf: deriveSecret(readHeader(SECRET_HEADER), `csrf ${name}`) }
 }

@@ -13,8 +13,8 @@ export function deriveSecret(secret: string, purpose: string): string {
   return createHmac('sha256', secret).update(purpose).digest('base64url')
 }
 
-export function constantTimeEquals(shown: string, wanted: string): boolean {
-  return timingSafeEqual(Buffer.from(digest(shown)), Buffer.from(digest(wanted)))
+export function constantTimeEquals(actual: string, expected: string): boolean {
+  return timingSafeEqual(Buffer.from(digest(actual)), Buffer.from(digest(expected)))
 }
 
 /**
@@ -37,6 +37,6 @@ export function hashPassword(password: string, salt = randomSecret(16)): Promise
 /**
  * Verifies a password. It takes equally long without a stored hash, so that timing does not reveal which users exist.
  */
-export async function verifyPassword(password: string, stored = ''): Promise<boolean> {
-  return constantTimeEquals(await hashPassword(password, stored.split('$')[1]), stored)
+export async function verifyPassword(password: string, storedHash = ''): Promise<boolean> {
+  return constantTimeEquals(await hashPassword(password, storedHash.split('$')[1]), storedHash)
 }

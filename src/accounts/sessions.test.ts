@@ -4,12 +4,12 @@ import { join } from 'node:path'
 import { DatabaseSync } from 'node:sqlite'
 import { expect, it, onTestFinished } from 'vitest'
 import { ahead } from '../../test/faces/clock.ts'
-import { AccountFile, MAX_SESSIONS_PER_USER } from '../store/accounts.ts'
+import { MAX_SESSIONS_PER_USER, SqliteAccountStore } from '../store/accounts.ts'
 import { MAX_UNSAVED_SESSIONS, SESSION_LIFETIME_MS, Sessions } from './sessions.ts'
 
 function rig() {
   const directory = mkdtempSync(join(tmpdir(), 'watchdog-sessions-'))
-  const store = new AccountFile(directory, 0)
+  const store = new SqliteAccountStore(directory, 0)
   const other = new DatabaseSync(join(directory, 'accounts.sqlite'))
   onTestFinished(() => {
     store.close()

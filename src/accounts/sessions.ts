@@ -30,17 +30,18 @@ export class Sessions {
     const nowMs = Math.round(this.#clock.now().wallMs)
     const row = { ...login, hash: digest(session), expiresMs: nowMs + forMs }
     if (!this.#store.addSession(row, nowMs).ok) this.#unsavedSessions.set(row.hash, row)
-    const [oldest = ''] = this.#unsavedSessions.keys()
-    if (this.#unsavedSessions.size > MAX_UNSAVED_SESSIONS) this.#unsavedSessions.delete(oldest)
+    const [oldestHash = ''] = this.#unsavedSessions.keys()
+    if (this.#unsavedSessions.size > MAX_UNSAVED_SESSIONS) this.#unsavedSessions.delete(oldestHash)
     return { session, forMs }
   }
 
   find(session: string): Result<{ value: StoredSession | undefined }> {
     const hash = digest(session)
-    const unsaved = this.#unsavedSessions.get(hash)
-    const found = unsaved === undefined ? this.#store.session(hash) : { ok: true as const, value: unsaved }
-    const isOver = found.ok && found.value !== undefined && found.value.expiresMs <= this.#clock.now().wallMs
-    return isOver ? { ok: true, value: undefined } : found
+    const unsavedSession = this.#unsavedSessions.get(hash)
+    const found =
+      unsavedSession === undefined ? this.#store.session(hash) : { ok: true as const, value: unsavedSession }
+    const isExpired = found.ok && found.value !== undefined && found.value.expiresMs <= this.#clock.now().wallMs
+    return isExpired ? { ok: true, value: undefined } : found
   }
 
   end(session: string): Result {

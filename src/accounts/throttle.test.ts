@@ -1,8 +1,8 @@
 import { expect, it, vi } from 'vitest'
 import { ahead } from '../../test/faces/clock.ts'
 import {
+  FAILURE_RETENTION_MS,
   FAILURES_BEFORE_DELAY,
-  FORGET_AFTER_MS,
   LoginThrottle,
   MAX_QUEUED_LOGINS,
   PAUSE_AFTER_FAILURE_MS,
@@ -28,7 +28,7 @@ it('after five failures the login delay doubles up to a minute, applies to the r
     clock.ms += seconds * 1000
     expect(await attempt()).toBe(0)
   }
-  clock.ms += FORGET_AFTER_MS
+  clock.ms += FAILURE_RETENTION_MS
   expect([await attempt(), await attempt()]).toEqual([0, 0])
 })
 

@@ -1,12 +1,12 @@
-import { durationText } from '../core/phrase.ts'
+import { formatDurationText } from '../core/format.ts'
 import { failure, type Result } from '../core/result.ts'
 import type { LoginFailure } from '../ports/access.ts'
 import type { Clock } from '../ports/clock.ts'
 
 export const FAILURES_BEFORE_DELAY = 5
-export const MAX_WAIT_MS = 60_000
+export const MAX_LOGIN_DELAY_MS = 60_000
 export const MAX_QUEUED_LOGINS = 16
-export const FORGET_AFTER_MS = 15 * 60_000
+export const FAILURE_RETENTION_MS = 15 * 60_000
 /**
  * Pausing after each failed login limits the total rate of password guesses, and with it the CPU usage and the number
  * of tracked addresses.
@@ -49,7 +49,7 @@ export class LoginThrottle {
 
   #checkSerially(check: () => Promise<boolean>): Promise<boolean> {
     this.#queuedCount += 1
-    const turn = this.#queue.then(async () => {
+    const result = this.#queue.then(async () => {
       try {
         if (await check()) return true
         await this.#clock.sleep(PAUSE_AFTER_FAILURE_MS)
@@ -58,23 +58,25 @@ export class LoginThrottle {
         this.#queuedCount -= 1
       }
     })
-    this.#queue = turn.catch(() => undefined)
-    return turn
+    this.#queue = result.catch(() => undefined)
+    return result
   }
 
   #pruneOldFailures(nowMs: number): void {
     for (const [source, { lastMs }] of this.#failuresByAddress) {
-      if (nowMs - lastMs < FORGET_AFTER_MS) return
+      if (nowMs - lastMs < FAILURE_RETENTION_MS) return
       this.#failuresByAddress.delete(source)
     }
   }
 }
 
 function delayAfterFailures(failures: number): number {
-  return failures < FAILURES_BEFORE_DELAY ? 0 : Math.min(MAX_WAIT_MS, 2000 * 2 ** (failures - FAILURES_BEFORE_DELAY))
+  return failures < FAILURES_BEFORE_DELAY
+    ? 0
+    : Math.min(MAX_LOGIN_DELAY_MS, 2000 * 2 ** (failures - FAILURES_BEFORE_DELAY))
 }
 
-function throttledFailure(why: string, waitMs: number): LoginFailure {
+function throttledFailure(reason: string, waitMs: number): LoginFailure {
   const retryInMs = Math.ceil(waitMs / 1000) * 1000
-  return { ...failure('too-many-logins', `${why} Try again in ${durationText(retryInMs)}.`), retryInMs }
+  return { ...failure('too-many-logins', `${reason} Try again in ${formatDurationText(retryInMs)}.`), retryInMs }
 }

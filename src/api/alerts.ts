@@ -4,7 +4,7 @@ import { codedErrorSchema } from './power.ts'
 import type { Route } from './route.ts'
 import {
   callerNameSchema,
-  comment,
+  commentSchema,
   durationMsSchema,
   futureTimeSchema,
   isoTimestampSchema,
@@ -12,7 +12,7 @@ import {
   singleLineString,
 } from './values.ts'
 
-export const delivery = z.object({
+export const deliverySchema = z.object({
   id: z.int(),
   channel: z.string(),
   receiver: z.string(),
@@ -35,9 +35,9 @@ export const delivery = z.object({
   delivered: pastTimeSchema.optional(),
   lastError: codedErrorSchema.optional(),
 })
-export type Delivery = z.infer<typeof delivery>
+export type Delivery = z.infer<typeof deliverySchema>
 
-export const deliveries = z.object({ deliveries: z.array(delivery).describe('newest first') })
+export const deliveryListSchema = z.object({ deliveries: z.array(deliverySchema).describe('newest first') })
 
 export const MAX_DELIVERIES = 1000
 
@@ -83,7 +83,7 @@ export const replayRequest = z
     message: 'specify either IDs or a channel, not both',
   })
 
-const stringMap = z.record(z.string(), z.string())
+const stringMapSchema = z.record(z.string(), z.string())
 const TIMELINE_KINDS = [
   'fired',
   'changed',
@@ -97,18 +97,18 @@ const TIMELINE_KINDS = [
   'resolved',
 ] as const satisfies readonly TimelineKind[]
 
-export const alertStatus = z.enum(['firing', 'resolved', 'notice'])
+export const alertStatusSchema = z.enum(['firing', 'resolved', 'notice'])
 
-export const alert = z.object({
+export const alertSchema = z.object({
   id: z.int().describe('the ID of the alert, as used by `alerts show` and `alerts ack`'),
-  status: alertStatus.describe('a `notice` is a one-time event that is never resolved'),
+  status: alertStatusSchema.describe('a `notice` is a one-time event that is never resolved'),
   severity: z.enum(ALERT_SEVERITIES),
   name: z.string().describe('the value of the `alertname` label'),
   summary: z.string().describe('a one-line summary'),
   source: z.enum(ALERT_SOURCES).describe('the origin of the alert; `own` means that the watchdog raised it'),
   fingerprint: z.string().describe('a Prometheus-compatible hash of the alert’s labels'),
-  labels: stringMap,
-  annotations: stringMap,
+  labels: stringMapSchema,
+  annotations: stringMapSchema,
   link: z.string().optional().describe('the URL of a page with more information'),
   started: pastTimeSchema,
   ended: pastTimeSchema.optional(),
@@ -121,14 +121,14 @@ export const alert = z.object({
     .describe('the silence or inhibiting alert that suppresses notifications'),
   reminder: futureTimeSchema.optional().describe('when the next reminder will be sent if the alert is still firing'),
 })
-export type Alert = z.infer<typeof alert>
+export type Alert = z.infer<typeof alertSchema>
 
-export const alerts = z.object({ alerts: z.array(alert).describe('newest first') })
+export const alertListSchema = z.object({ alerts: z.array(alertSchema).describe('newest first') })
 
 export const MAX_ALERTS = 1000
 
 export const alertsQuery = z.strictObject({
-  status: alertStatus.optional().describe('return only alerts with this status'),
+  status: alertStatusSchema.optional().describe('return only alerts with this status'),
   before: z.coerce
     .number()
     .int()
@@ -144,26 +144,30 @@ export const alertsQuery = z.strictObject({
     .describe('the maximum number of entries to return'),
 })
 
-export const timelineEntry = z.object({ at: isoTimestampSchema, kind: z.enum(TIMELINE_KINDS), sentence: z.string() })
+export const timelineEntrySchema = z.object({
+  at: isoTimestampSchema,
+  kind: z.enum(TIMELINE_KINDS),
+  sentence: z.string(),
+})
 
-export const alertReport = z.object({
-  alert,
-  timeline: z.array(timelineEntry).describe('the history of the alert, oldest first'),
-  deliveries: z.array(delivery).describe('the alert’s notifications and their delivery status'),
+export const alertReportSchema = z.object({
+  alert: alertSchema,
+  timeline: z.array(timelineEntrySchema).describe('the history of the alert, oldest first'),
+  deliveries: z.array(deliverySchema).describe('the alert’s notifications and their delivery status'),
   inhibits: z.int().describe('the number of other alerts inhibited by this alert'),
   extra: z
     .record(z.string(), z.unknown())
     .optional()
     .describe('additional fields, exactly as received from the alert’s source'),
 })
-export type AlertReport = z.infer<typeof alertReport>
+export type AlertReport = z.infer<typeof alertReportSchema>
 
-export const acknowledgeRequest = z.strictObject({ by: callerNameSchema, comment })
+export const acknowledgeRequest = z.strictObject({ by: callerNameSchema, comment: commentSchema })
 
 /** The response to a request that changes an alert, a silence or a delivery. */
 export const alertChangeResponse = z.object({ ok: z.boolean(), code: z.string(), sentence: z.string() })
 
-export const silence = z.object({
+export const silenceSchema = z.object({
   id: z.int(),
   matchers: z.array(z.string()).describe('label matchers; an alert is silenced if it matches all of them'),
   started: pastTimeSchema,
@@ -171,9 +175,9 @@ export const silence = z.object({
   by: z.string(),
   comment: z.string(),
 })
-export type Silence = z.infer<typeof silence>
+export type Silence = z.infer<typeof silenceSchema>
 
-export const silences = z.object({ silences: z.array(silence).describe('the active silences') })
+export const silenceListSchema = z.object({ silences: z.array(silenceSchema).describe('the active silences') })
 
 export const silenceRequest = z.strictObject({
   by: callerNameSchema,
@@ -185,7 +189,7 @@ export const silenceRequest = z.strictObject({
       'Alertmanager-style label matchers, such as `host=pve2` or `host=~"pve.*"`; the operators are `=`, `!=`, `=~` and `!~`',
     ),
   forMs: durationMsSchema.describe('the duration of the silence in milliseconds'),
-  comment,
+  comment: commentSchema,
 })
 
 export const silenceResponse = alertChangeResponse.extend({
@@ -194,9 +198,9 @@ export const silenceResponse = alertChangeResponse.extend({
 
 export const endSilenceRequest = z.strictObject({ by: callerNameSchema })
 
-const countsByName = z.record(z.string(), z.int())
+const countsByNameSchema = z.record(z.string(), z.int())
 
-export const notificationChannel = z.object({
+export const notificationChannelSchema = z.object({
   name: z.string(),
   type: z.string(),
   local: z.boolean().describe('whether the channel works without an internet connection'),
@@ -206,7 +210,7 @@ export const notificationChannel = z.object({
   dead: z.int().describe('the number of messages that could not be delivered'),
   lastDelivered: pastTimeSchema.optional(),
   delivered: z.int().describe('the number of messages delivered since the process started'),
-  failures: countsByName.describe('failed attempts since the process started, by error code'),
+  failures: countsByNameSchema.describe('failed attempts since the process started, by error code'),
   servers: z
     .array(
       z.object({
@@ -219,7 +223,7 @@ export const notificationChannel = z.object({
       'the status of each server, if the channel sends to several; `away` is set if the last request to that server failed',
     ),
 })
-export type NotificationChannel = z.infer<typeof notificationChannel>
+export type NotificationChannel = z.infer<typeof notificationChannelSchema>
 
 export const drillChannelResultSchema = z.object({
   channel: z.string(),
@@ -235,8 +239,12 @@ export const drillChannelResultSchema = z.object({
 })
 export type DrillChannelResult = z.infer<typeof drillChannelResultSchema>
 
-export const drill = z.object({ started: pastTimeSchema, ok: z.boolean(), legs: z.array(drillChannelResultSchema) })
-export type Drill = z.infer<typeof drill>
+export const drillSchema = z.object({
+  started: pastTimeSchema,
+  ok: z.boolean(),
+  legs: z.array(drillChannelResultSchema),
+})
+export type Drill = z.infer<typeof drillSchema>
 
 export const outgoingHeartbeatSchema = z.object({
   name: z.string(),
@@ -258,23 +266,23 @@ export const incomingHeartbeatSchema = z.object({
 })
 
 export const alertingReportSchema = z.object({
-  firing: countsByName.describe('the number of firing alerts, by severity'),
+  firing: countsByNameSchema.describe('the number of firing alerts, by severity'),
   inbox: z.int().describe('the number of received alerts and events that are waiting to be processed'),
-  channels: z.array(notificationChannel),
-  drill: drill.optional().describe('the most recent notification drill (end-to-end delivery test)'),
+  channels: z.array(notificationChannelSchema),
+  drill: drillSchema.optional().describe('the most recent notification drill (end-to-end delivery test)'),
   drillWorked: pastTimeSchema.optional().describe('when the last fully successful notification drill started'),
   drillDue: futureTimeSchema.optional(),
   heartbeatsOut: z.array(outgoingHeartbeatSchema),
   heartbeatsIn: z.array(incomingHeartbeatSchema),
   hooks: z
-    .record(z.string(), countsByName)
+    .record(z.string(), countsByNameSchema)
     .describe('the number of requests to each webhook since the process started, by result'),
 })
 export type AlertingReport = z.infer<typeof alertingReportSchema>
 
 /** The summary of the alerting report that a health check includes. */
 export const alertingSummarySchema = z.object({
-  firing: countsByName.describe('the number of firing alerts, by severity'),
+  firing: countsByNameSchema.describe('the number of firing alerts, by severity'),
   inbox: z.int(),
   queued: z.int().describe('the number of queued messages across all channels'),
   dead: z.int().describe('the number of messages that could not be delivered'),
@@ -291,7 +299,7 @@ export const alertingSummarySchema = z.object({
 })
 export type AlertingSummary = z.infer<typeof alertingSummarySchema>
 
-export const selfCheck = z.object({
+export const selfCheckSchema = z.object({
   healthy: z.boolean(),
   reasons: z.array(z.string()).describe('why the watchdog is unhealthy'),
 })
@@ -313,14 +321,14 @@ export const ALERT_ROUTES = {
     on: 'both',
     says: 'Lists firing and past alerts.',
     query: alertsQuery,
-    answer: alerts,
+    answer: alertListSchema,
   },
   alert: {
     method: 'GET',
     path: '/api/v1/alerts/:id',
     on: 'both',
     says: 'Returns one alert with its timeline and the delivery status of its notifications.',
-    answer: alertReport,
+    answer: alertReportSchema,
   },
   alerting: {
     method: 'GET',
@@ -329,14 +337,20 @@ export const ALERT_ROUTES = {
     says: 'Returns the status of the alerting system, including channels, queues, the last notification drill, heartbeats and webhooks.',
     answer: alertingReportSchema,
   },
-  silences: { method: 'GET', path: '/api/v1/silences', on: 'both', says: 'Lists active silences.', answer: silences },
+  silences: {
+    method: 'GET',
+    path: '/api/v1/silences',
+    on: 'both',
+    says: 'Lists active silences.',
+    answer: silenceListSchema,
+  },
   deliveries: {
     method: 'GET',
     path: '/api/v1/deliveries',
     on: 'both',
     says: 'Lists notifications and their delivery status.',
     query: deliveriesQuery,
-    answer: deliveries,
+    answer: deliveryListSchema,
   },
   acknowledge: {
     method: 'POST',
@@ -345,7 +359,7 @@ export const ALERT_ROUTES = {
     says: 'Acknowledges an alert, which stops reminders and escalation.',
     body: acknowledgeRequest,
     answer: alertChangeResponse,
-    noWith: 409,
+    refusalStatus: 409,
   },
   silence: {
     method: 'POST',
@@ -354,7 +368,7 @@ export const ALERT_ROUTES = {
     says: 'Mutes matching alerts for a limited time. Muted alerts are still recorded.',
     body: silenceRequest,
     answer: silenceResponse,
-    noWith: 409,
+    refusalStatus: 409,
   },
   endSilence: {
     method: 'POST',
@@ -363,7 +377,7 @@ export const ALERT_ROUTES = {
     says: 'Expires a silence immediately. Notifications will be sent for alerts that are still firing.',
     body: endSilenceRequest,
     answer: alertChangeResponse,
-    noWith: 409,
+    refusalStatus: 409,
   },
   replay: {
     method: 'POST',
@@ -372,7 +386,7 @@ export const ALERT_ROUTES = {
     says: 'Requeues undeliverable messages (dead letters).',
     body: replayRequest,
     answer: alertChangeResponse,
-    noWith: 409,
+    refusalStatus: 409,
   },
   testChannels: {
     method: 'POST',
@@ -388,6 +402,6 @@ export const ALERT_ROUTES = {
     on: 'socket',
     says: 'Sends a test alert through one or all delivery paths and verifies that it arrives.',
     body: channelTestRequest,
-    answer: drill,
+    answer: drillSchema,
   },
 } as const satisfies Record<string, Route>

@@ -2,7 +2,7 @@ import { z } from 'zod'
 import type { Route } from './route.ts'
 import { futureTimeSchema, pastTimeSchema } from './values.ts'
 
-export const finding = z.object({
+export const auditFindingSchema = z.object({
   code: z.string().describe('a stable code, listed in docs/audit.md'),
   severity: z.enum(['info', 'warning', 'critical']),
   cluster: z.string().optional(),
@@ -11,9 +11,11 @@ export const finding = z.object({
   why: z.string(),
   remedy: z.string().describe('the recommended fix'),
 })
-export type AuditFinding = z.infer<typeof finding>
+export type AuditFinding = z.infer<typeof auditFindingSchema>
 
-const auditResponse = z.object({ findings: z.array(finding).describe('the audit findings, most severe first') })
+const auditResponse = z.object({
+  findings: z.array(auditFindingSchema).describe('the audit findings, most severe first'),
+})
 
 const DAY_MS = 86_400_000
 
@@ -69,7 +71,7 @@ export type NodeWatchdogProgressResponse = z.infer<typeof nodeWatchdogProgressSc
 
 const watchdogClientStateSchema = z.enum(['active', 'closed', 'unknown'])
 
-const nodeWatchdogStatus = nodeWatchdogProgressSchema.extend({
+const nodeWatchdogStatusSchema = nodeWatchdogProgressSchema.extend({
   cluster: z.string(),
   node: z.string(),
   armed: z.string().describe('the cluster-wide HA state: armed, standby, disarming, disarmed or unknown'),
@@ -109,9 +111,9 @@ const nodeWatchdogStatus = nodeWatchdogProgressSchema.extend({
     .optional()
     .describe('information collected from the node over SSH'),
   trouble: z.array(z.string()).describe('the checks that could not be run, and why'),
-  findings: z.array(finding),
+  findings: z.array(auditFindingSchema),
 })
-export type NodeWatchdogStatusResponse = z.infer<typeof nodeWatchdogStatus>
+export type NodeWatchdogStatusResponse = z.infer<typeof nodeWatchdogStatusSchema>
 
 /**
  * The routes for the audit and for node watchdogs. They reveal weak points of the installation, so they are not part of
@@ -131,7 +133,7 @@ export const AUDIT_ROUTES = {
     on: 'socket',
     says: 'Inspects a Proxmox node’s watchdog. Takes a few seconds.',
     query: nodeWatchdogQuery,
-    answer: nodeWatchdogStatus,
+    answer: nodeWatchdogStatusSchema,
   },
   nodeWatchdogWork: {
     method: 'GET',
@@ -148,7 +150,7 @@ export const AUDIT_ROUTES = {
     says: 'Temporarily disarms HA in the node’s cluster, or permanently disarms the node’s watchdog. Responds once the operation has started or been refused.',
     body: disarmRequest,
     answer: nodeWatchdogResponse,
-    noWith: 409,
+    refusalStatus: 409,
   },
   armNodeWatchdog: {
     method: 'POST',
@@ -157,6 +159,6 @@ export const AUDIT_ROUTES = {
     says: 'Re-arms a node’s watchdog. Responds once the operation has started.',
     body: armRequest,
     answer: nodeWatchdogResponse,
-    noWith: 409,
+    refusalStatus: 409,
   },
 } as const satisfies Record<string, Route>

@@ -2,14 +2,14 @@ import { z } from 'zod'
 import type { Route } from './route.ts'
 import { futureTimeSchema, pastTimeSchema } from './values.ts'
 
-const backupState = z
+const backupStateSchema = z
   .enum(['ok', 'running', 'waiting', 'failed', 'overdue', 'skipped', 'unknown', 'no-job', 'exempt'])
   .describe(
     '`waiting`: not due yet; `skipped`: missed because the watchdog power-cycled, rebooted or shut down the host',
   )
-export type BackupState = z.infer<typeof backupState>
+export type BackupState = z.infer<typeof backupStateSchema>
 
-export const BACKUP_STATE_WORDS: Readonly<Record<BackupState, { text: string; tone: 'ok' | 'warning' | 'dim' }>> = {
+export const BACKUP_STATE_LABELS: Readonly<Record<BackupState, { text: string; tone: 'ok' | 'warning' | 'dim' }>> = {
   ok: { text: 'ok', tone: 'ok' },
   running: { text: 'running', tone: 'ok' },
   waiting: { text: 'not due yet', tone: 'dim' },
@@ -21,13 +21,13 @@ export const BACKUP_STATE_WORDS: Readonly<Record<BackupState, { text: string; to
   exempt: { text: 'not expected', tone: 'dim' },
 }
 
-const guestBackups = z.object({
+const guestBackupsSchema = z.object({
   cluster: z.string(),
   id: z.string().describe('the guest ID, such as `qemu/100`'),
   vmid: z.int(),
   name: z.string(),
   node: z.string(),
-  state: backupState,
+  state: backupStateSchema,
   sentence: z.string().optional().describe('an explanation of the backup state, if needed'),
   lastGood: pastTimeSchema.optional().describe('the time of the last successful backup to any storage'),
   next: futureTimeSchema.optional(),
@@ -35,7 +35,7 @@ const guestBackups = z.object({
     z.object({
       job: z.string(),
       storage: z.string().optional(),
-      state: backupState,
+      state: backupStateSchema,
       lastGood: pastTimeSchema.optional(),
     }),
   ),
@@ -51,19 +51,19 @@ const guestBackups = z.object({
     .describe('the last seven backup attempts, newest first; `ended` is when the entire backup task finished'),
 })
 
-const backupJob = z.object({
+const backupJobSchema = z.object({
   cluster: z.string(),
   id: z.string(),
   enabled: z.boolean(),
   schedule: z.string().optional(),
   storage: z.string().optional(),
   guests: z.int(),
-  state: backupState,
+  state: backupStateSchema,
   lastRun: pastTimeSchema.optional(),
   next: futureTimeSchema.optional(),
 })
 
-export const backupsSchema = z.object({ guests: z.array(guestBackups), jobs: z.array(backupJob) })
+export const backupsSchema = z.object({ guests: z.array(guestBackupsSchema), jobs: z.array(backupJobSchema) })
 export type Backups = z.infer<typeof backupsSchema>
 
 export const BACKUP_ROUTES = {

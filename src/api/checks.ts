@@ -3,11 +3,13 @@ import { ALERT_SEVERITIES } from '../core/alert-catalog/types.ts'
 import { CHECK_AREAS, CHECK_STATES } from '../core/checks/frame/check.ts'
 import type { Route } from './route.ts'
 
-const state = z.enum(CHECK_STATES).describe('`unknown` means that the data is missing or too old')
-const severity = z.enum(ALERT_SEVERITIES)
-const subject = z.string().describe('the checked object, such as `pve1/tank`; empty for the cluster or server itself')
+const checkStateSchema = z.enum(CHECK_STATES).describe('`unknown` means that the data is missing or too old')
+const severitySchema = z.enum(ALERT_SEVERITIES)
+const subjectSchema = z
+  .string()
+  .describe('the checked object, such as `pve1/tank`; empty for the cluster or server itself')
 
-const rowValue = z.object({
+const rowValueSchema = z.object({
   label: z.string(),
   text: z.string().optional().describe('exactly one of `text`, `ratio`, `bytes` and `timeMs` is set'),
   ratio: z.number().optional().describe('0 to 1'),
@@ -15,19 +17,19 @@ const rowValue = z.object({
   timeMs: z.number().optional().describe('Unix time in milliseconds'),
 })
 
-export const checkResult = z.object({
+export const checkResultSchema = z.object({
   source: z.string().describe('the configured name of the cluster or Backup Server'),
   sourceKind: z.enum(['cluster', 'backup-server']),
   name: z.string().describe('the stable name of the check'),
   title: z.string(),
   area: z.enum(CHECK_AREAS),
-  state,
+  state: checkStateSchema,
   findings: z
     .array(
       z.object({
         alert: z.string().describe('the alert that will fire if the problem persists'),
-        severity,
-        subject,
+        severity: severitySchema,
+        subject: subjectSchema,
         sentence: z.string(),
         firstStep: z.string().describe('the recommended first troubleshooting step'),
         suppressedBy: z
@@ -41,12 +43,20 @@ export const checkResult = z.object({
     .array(z.object({ node: z.string().optional(), what: z.string(), why: z.string() }))
     .describe('what the check is unable to monitor, and why'),
   rows: z
-    .array(z.object({ subject, name: z.string(), state, severity: severity.optional(), values: z.array(rowValue) }))
+    .array(
+      z.object({
+        subject: subjectSchema,
+        name: z.string(),
+        state: checkStateSchema,
+        severity: severitySchema.optional(),
+        values: z.array(rowValueSchema),
+      }),
+    )
     .describe('the objects that were checked'),
 })
-export type CheckResult = z.infer<typeof checkResult>
+export type CheckResult = z.infer<typeof checkResultSchema>
 
-export const checkResults = z.object({ checks: z.array(checkResult) })
+export const checkResultListSchema = z.object({ checks: z.array(checkResultSchema) })
 
 export const CHECK_ROUTES = {
   checks: {
@@ -54,6 +64,6 @@ export const CHECK_ROUTES = {
     path: '/api/v1/checks',
     on: 'both',
     says: 'Returns the health check results and measured values for each cluster and Backup Server.',
-    answer: checkResults,
+    answer: checkResultListSchema,
   },
 } as const satisfies Record<string, Route>

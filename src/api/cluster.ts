@@ -24,7 +24,7 @@ export const guestSummarySchema = z.object({
 })
 export type GuestCountSummary = z.infer<typeof guestSummarySchema>
 
-export const guest = z.object({
+export const guestSchema = z.object({
   id: z.string().describe('the guest ID, such as `qemu/100` or `lxc/101`'),
   vmid: z.int(),
   type: z.enum(['qemu', 'lxc']),
@@ -63,25 +63,25 @@ export const guest = z.object({
   lastBackup: pastTimeSchema.optional().describe('the time of the last successful backup in the Proxmox task history'),
   ageMs: z.number().describe('the age of the guest’s data in milliseconds'),
 })
-export type Guest = z.infer<typeof guest>
+export type Guest = z.infer<typeof guestSchema>
 
-export const guests = z.object({
+export const guestListSchema = z.object({
   cluster: z.string(),
   trusted: z
     .boolean()
     .describe('true if the data is recent and comes from a node with quorum; false if it is only the last known state'),
-  guests: z.array(guest),
+  guests: z.array(guestSchema),
 })
-export type Guests = z.infer<typeof guests>
+export type GuestsResponse = z.infer<typeof guestListSchema>
 
-const ratio = z.number().describe('0 to 1')
+const ratioSchema = z.number().describe('0 to 1')
 const viewReliabilitySchema = z
   .enum(['fresh', 'no-quorum', 'stale', 'silent'])
   .describe(
     'how reliable the node’s data is. `no-quorum`: its data about other nodes may be outdated. `silent`: the node has never responded',
   )
 
-export const clusterNode = z.object({
+export const clusterNodeSchema = z.object({
   name: z.string(),
   online: z
     .boolean()
@@ -96,7 +96,7 @@ export const clusterNode = z.object({
   uptimeS: z.number().optional(),
   version: z.string().optional(),
   kernel: z.string().optional(),
-  cpuRatio: ratio.optional(),
+  cpuRatio: ratioSchema.optional(),
   cpus: z.number().optional(),
   memoryBytes: z.number().optional(),
   memoryMaxBytes: z.number().optional(),
@@ -116,9 +116,9 @@ export const clusterNode = z.object({
     .optional()
     .describe('the node’s clock offset in seconds; positive if it is ahead of the watchdog’s clock'),
 })
-export type ClusterNode = z.infer<typeof clusterNode>
+export type ClusterNode = z.infer<typeof clusterNodeSchema>
 
-export const quorum = z.object({
+export const quorumSchema = z.object({
   quorate: z.boolean(),
   votesPresent: z.int(),
   votesNeeded: z.int(),
@@ -136,7 +136,7 @@ export const quorum = z.object({
   qdeviceVotes: z.int(),
   qdeviceWords: z.string().optional().describe('the QDevice status text reported by the node'),
 })
-export type Quorum = z.infer<typeof quorum>
+export type Quorum = z.infer<typeof quorumSchema>
 
 export const haStatusSchema = z.object({
   ageMs: z.number(),
@@ -153,9 +153,9 @@ export const haStatusSchema = z.object({
     }),
   ),
 })
-export type Ha = z.infer<typeof haStatusSchema>
+export type HaStatusResponse = z.infer<typeof haStatusSchema>
 
-export const clusterStorage = z.object({
+export const clusterStorageSchema = z.object({
   storage: z.string(),
   node: z.string(),
   type: z.string(),
@@ -166,9 +166,9 @@ export const clusterStorage = z.object({
   usedBytes: z.number(),
   totalBytes: z.number(),
 })
-export type ClusterStorage = z.infer<typeof clusterStorage>
+export type ClusterStorage = z.infer<typeof clusterStorageSchema>
 
-export const replicationJob = z.object({
+export const replicationJobSchema = z.object({
   id: z.string(),
   guest: z.int(),
   source: z.string(),
@@ -179,27 +179,27 @@ export const replicationJob = z.object({
   error: z.string().optional(),
   idle: z.enum(['disabled', 'being removed']).optional().describe('why the replication job is inactive'),
 })
-export type ReplicationJob = z.infer<typeof replicationJob>
+export type ReplicationJob = z.infer<typeof replicationJobSchema>
 
-export const runningTask = z.object({
+export const runningTaskSchema = z.object({
   node: z.string(),
   type: z.string(),
   id: z.string().describe('the guest or other object that the task acts on'),
   user: z.string(),
   started: pastTimeSchema,
 })
-export type RunningTask = z.infer<typeof runningTask>
+export type RunningTask = z.infer<typeof runningTaskSchema>
 
-export const readFailure = z.object({
+export const readFailureSchema = z.object({
   node: z.string().describe('the node name, or the API endpoint if the node has never responded'),
   section: z.string().optional(),
   code: z.string().describe('a stable error code'),
   sentence: z.string(),
   lastReadAgeMs: z.number().optional().describe('the time since the last successful query; missing if there was none'),
 })
-export type ClusterReadFailure = z.infer<typeof readFailure>
+export type ClusterReadFailure = z.infer<typeof readFailureSchema>
 
-export const cluster = z.object({
+export const clusterSchema = z.object({
   name: z.string().describe('the configured cluster name'),
   ownName: z.string().optional().describe('the cluster name reported by Proxmox'),
   trusted: z
@@ -211,21 +211,21 @@ export const cluster = z.object({
     .nullable()
     .describe('whether the nodes agree on the cluster state; null if fewer than two responded'),
   differences: z.array(z.string()).describe('the differences between the cluster states that the nodes report'),
-  quorum: quorum.optional(),
-  nodes: z.array(clusterNode),
+  quorum: quorumSchema.optional(),
+  nodes: z.array(clusterNodeSchema),
   ha: haStatusSchema.optional(),
   guests: guestSummarySchema,
-  storages: z.array(clusterStorage),
-  replication: z.array(replicationJob),
-  tasks: z.array(runningTask).describe('the running tasks'),
+  storages: z.array(clusterStorageSchema),
+  replication: z.array(replicationJobSchema),
+  tasks: z.array(runningTaskSchema).describe('the running tasks'),
   ceph: z.object({ health: z.string(), checks: z.array(z.string()) }).optional(),
-  notRead: z.array(readFailure).describe('the Proxmox API queries that failed'),
+  notRead: z.array(readFailureSchema).describe('the Proxmox API queries that failed'),
   troubles: z.array(siteProblemSchema).optional().describe('the cluster’s problems, most severe first'),
 })
-export type Cluster = z.infer<typeof cluster>
+export type Cluster = z.infer<typeof clusterSchema>
 
-export const clusters = z.object({ clusters: z.array(cluster) })
-export type Clusters = z.infer<typeof clusters>
+export const clusterListSchema = z.object({ clusters: z.array(clusterSchema) })
+export type ClustersResponse = z.infer<typeof clusterListSchema>
 
 export const historyQuery = z
   .strictObject({
@@ -255,7 +255,7 @@ export const historyQuery = z
   })
 export type HistoryQuery = z.infer<typeof historyQuery>
 
-export const historyLine = z.object({
+export const historySeriesSchema = z.object({
   name: z.string(),
   unit: z.enum(['ratio', 'bytes-per-second', 'load']),
   min: z.number().optional().describe('`min`, `avg` and `max` are missing if nothing was recorded'),
@@ -268,9 +268,9 @@ export const historyLine = z.object({
     }),
   ),
 })
-export type HistoryLine = z.infer<typeof historyLine>
+export type HistorySeriesResponse = z.infer<typeof historySeriesSchema>
 
-export const history = z.object({
+export const historySchema = z.object({
   cluster: z.string(),
   target: z.string().describe('`node/pve1`, `qemu/100`, `storage/pve1/local`, or `cluster`'),
   title: z.string().describe('the display name of the target'),
@@ -285,10 +285,10 @@ export const history = z.object({
     .describe('the interval between data points in seconds; null if there are fewer than two'),
   reaches: z.boolean().describe('false if the range starts before the oldest available data'),
   firstDataS: z.number().optional().describe('the Unix time of the first non-null data point'),
-  lines: z.array(historyLine),
+  lines: z.array(historySeriesSchema),
   missing: z.array(z.string()).describe('a message for each node that has no data or could not be queried'),
 })
-export type History = z.infer<typeof history>
+export type History = z.infer<typeof historySchema>
 
 /** The API routes for Proxmox clusters. Except for the history, they respond with the results of the last poll. */
 export const CLUSTER_ROUTES = {
@@ -297,14 +297,14 @@ export const CLUSTER_ROUTES = {
     path: '/api/v1/clusters',
     on: 'both',
     says: 'Lists each Proxmox cluster with its nodes, quorum margin, HA status, storage, disagreements between nodes, and failed queries.',
-    answer: clusters,
+    answer: clusterListSchema,
   },
   guests: {
     method: 'GET',
     path: '/api/v1/clusters/:cluster/guests',
     on: 'both',
     says: 'Lists the guests in a cluster.',
-    answer: guests,
+    answer: guestListSchema,
   },
   history: {
     method: 'GET',
@@ -312,6 +312,6 @@ export const CLUSTER_ROUTES = {
     on: 'both',
     says: 'Returns the history of a metric from the Proxmox RRD data.',
     query: historyQuery,
-    answer: history,
+    answer: historySchema,
   },
 } as const satisfies Record<string, Route>

@@ -25,10 +25,10 @@ export const API_ERRORS = {
 } as const satisfies Record<string, readonly [number, string]>
 export type ApiErrorCode = keyof typeof API_ERRORS
 
-export const apiError = z.object({
+export const apiErrorSchema = z.object({
   error: z.object({
     code: z.string().describe('a stable, machine-readable error code'),
     sentence: z.string().describe('a human-readable message'),
   }),
 })
-export type ApiError = z.infer<typeof apiError>
+export type ApiError = z.infer<typeof apiErrorSchema>

@@ -1,7 +1,7 @@
 import { z } from 'zod'
 import { isoTimestampSchema } from './values.ts'
 
-export const event = z.object({
+export const eventSchema = z.object({
   id: z.int().optional().describe('an increasing event ID; missing if the event could not be stored'),
   at: isoTimestampSchema,
   code: z.string().describe('a stable code, listed in docs/codes.md'),
@@ -13,10 +13,10 @@ export const event = z.object({
   operation: z.string().optional().describe('the ID of the related power operation'),
   guards: z.array(z.string()).optional().describe('codes of the safety guards that blocked the power cycle'),
 })
-export type Event = z.infer<typeof event>
+export type Event = z.infer<typeof eventSchema>
 
-export const events = z.object({ events: z.array(event).describe('oldest first') })
-export type Events = z.infer<typeof events>
+export const eventListSchema = z.object({ events: z.array(eventSchema).describe('oldest first') })
+export type EventsResponse = z.infer<typeof eventListSchema>
 
 export const MAX_EVENTS = 1000
 

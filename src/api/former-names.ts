@@ -43,16 +43,17 @@ export const FORMER_FIELDS: Readonly<Record<string, FormerNames>> = {
  */
 export function withBothNames<Value>(source: string, value: Value): Value {
   return Object.entries(FORMER_FIELDS[source] ?? {}).reduce(
-    (result, [path, former]) => copyToBothNames(result, path.replaceAll('[]', '').split('.'), former) as Value,
+    (result, [path, formerName]) => copyToBothNames(result, path.replaceAll('[]', '').split('.'), formerName) as Value,
     value,
   )
 }
 
-function copyToBothNames(value: unknown, path: readonly string[], former: string): unknown {
-  if (Array.isArray(value)) return value.map((item) => copyToBothNames(item, path, former))
+function copyToBothNames(value: unknown, path: readonly string[], formerName: string): unknown {
+  if (Array.isArray(value)) return value.map((item) => copyToBothNames(item, path, formerName))
   if (!isRecord(value)) return value
   const [name = '', ...rest] = path
-  if (rest.length > 0) return name in value ? { ...value, [name]: copyToBothNames(value[name], rest, former) } : value
-  const field = value[name] ?? value[former]
-  return field === undefined ? value : { ...value, [name]: field, [former]: field }
+  if (rest.length > 0)
+    return name in value ? { ...value, [name]: copyToBothNames(value[name], rest, formerName) } : value
+  const field = value[name] ?? value[formerName]
+  return field === undefined ? value : { ...value, [name]: field, [formerName]: field }
 }

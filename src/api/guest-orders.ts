@@ -12,16 +12,22 @@ export const guestOrderRequest = z.strictObject({
     .describe('the guest ID, such as `qemu/100` or `lxc/101`'),
 })
 
-const common = { method: 'POST', on: 'socket', body: guestOrderRequest, answer: orderResponse, noWith: 409 } as const
+const COMMON_ROUTE_FIELDS = {
+  method: 'POST',
+  on: 'socket',
+  body: guestOrderRequest,
+  answer: orderResponse,
+  refusalStatus: 409,
+} as const
 
 export const GUEST_ORDER_ROUTES = {
   startGuest: {
-    ...common,
+    ...COMMON_ROUTE_FIELDS,
     path: '/api/v1/guests/start',
     says: 'Starts a stopped guest that is set to start at boot and is not managed by HA. Responds once the guest is running.',
   },
   resumeGuest: {
-    ...common,
+    ...COMMON_ROUTE_FIELDS,
     path: '/api/v1/guests/resume',
     says: 'Resumes a VM that is paused or frozen by an I/O error, if its storage has recovered.',
   },

@@ -1,26 +1,26 @@
 import { z } from 'zod'
 
-const stringMap = z.record(z.string().min(1), z.string({ error: 'expected a string' }))
+const stringMapSchema = z.record(z.string().min(1), z.string({ error: 'expected a string' }))
 const httpUrlSchema = z.url({ protocol: /^https?$/, error: 'expected an HTTP or HTTPS URL' }).max(2048)
 const timestampWithOffsetSchema = z.iso
   .datetime({ offset: true, error: 'expected a timestamp such as 2025-03-01T12:00:00Z' })
   .refine((text) => !Number.isNaN(Date.parse(text)), 'expected a timestamp such as 2025-03-01T12:00:00Z')
 
-export const genericAlert = z
+export const genericAlertSchema = z
   .strictObject({
     status: z
       .enum(['firing', 'resolved', 'notice'])
       .default('notice')
       .describe('a `notice` is sent once; `firing` lasts until the same alert is posted as `resolved`'),
     title: z.string().min(1).max(255).optional().describe('the alert name, used if `labels` has no `alertname`'),
-    labels: stringMap.optional().describe('string labels that identify the alert and determine its routing'),
+    labels: stringMapSchema.optional().describe('string labels that identify the alert and determine its routing'),
     severity: z
       .string()
       .optional()
       .describe('`info`, `warning`, `critical`, `emergency`, or a common synonym. Default: `warning`'),
     summary: z.string().optional().describe('a one-line summary. Default: the title'),
     description: z.string().optional(),
-    annotations: stringMap.optional().describe('additional strings that are stored with the alert'),
+    annotations: stringMapSchema.optional().describe('additional strings that are stored with the alert'),
     runbookUrl: httpUrlSchema.optional(),
     link: httpUrlSchema.optional().describe('the URL of a page with more information'),
     startsAt: timestampWithOffsetSchema.optional().describe('when the alert started. Default: now'),
@@ -36,7 +36,7 @@ export const genericAlert = z
     path: ['endsAt'],
     error: 'only a resolved alert can have an end time',
   })
-export type GenericAlert = z.output<typeof genericAlert>
+export type GenericAlert = z.output<typeof genericAlertSchema>
 
 /** The response of an alert hook. It is sent after the alerts have been written to disk. */
 export const hookResponse = z.object({
@@ -80,7 +80,7 @@ export type HookRoute = {
 }
 
 /** The OpenAPI descriptions of the webhooks, which are served on the HTTP port and require a token. */
-export const HOOKS = {
+export const HOOK_ROUTES = {
   alertmanager: {
     method: 'POST',
     path: '/hooks/alertmanager',
@@ -97,7 +97,7 @@ export const HOOKS = {
     method: 'POST',
     path: '/hooks/generic',
     says: 'Receives one alert from a script or program, in the watchdog’s own format. The response lists invalid fields, but the alert is still accepted if it has a name.',
-    body: genericAlert,
+    body: genericAlertSchema,
     answer: hookResponse,
   },
   heartbeats: {

@@ -1,19 +1,25 @@
 import { z } from 'zod'
 import { HTTP_ACCESS_RULES, type SocketRoute } from './access.ts'
 import * as alerts from './alerts.ts'
-import { finding } from './audit.ts'
-import { checkResult } from './checks.ts'
+import { auditFindingSchema } from './audit.ts'
+import { checkResultSchema } from './checks.ts'
 import * as clusters from './cluster.ts'
-import { API_ERRORS, apiError } from './errors.ts'
-import { event } from './events.ts'
+import { API_ERRORS, apiErrorSchema } from './errors.ts'
+import { eventSchema } from './events.ts'
 import { FORMER_FIELDS } from './former-names.ts'
-import { HOOKS, type HookRoute, hookResponse } from './hooks.ts'
+import { HOOK_ROUTES, type HookRoute, hookResponse } from './hooks.ts'
 import * as power from './power.ts'
-import { reboot } from './reboots.ts'
+import { rebootSchema } from './reboots.ts'
 import type { Route } from './route.ts'
 import { ROUTES } from './routes.ts'
-import { OPENID_CALLBACK_PATH, OPENID_START_PATH, SESSION_ROUTES, session } from './session.ts'
-import { guardRefusalSchema, health, host, probe, referenceTargetSchema } from './status.ts'
+import { OPENID_CALLBACK_PATH, OPENID_START_PATH, SESSION_ROUTES, sessionSchema } from './session.ts'
+import {
+  guardRefusalSchema,
+  healthSchema,
+  hostStatusSchema,
+  probeStatusSchema,
+  referenceTargetSchema,
+} from './status.ts'
 import { futureTimeSchema, pastTimeSchema } from './values.ts'
 
 type Schema = z.core.JSONSchema.JSONSchema
@@ -22,46 +28,46 @@ type Schema = z.core.JSONSchema.JSONSchema
  * The schemas that are listed under `components` in the OpenAPI document. All others are inlined where they are used.
  */
 const COMPONENT_SCHEMAS: Readonly<Record<string, z.ZodType>> = {
-  Host: host,
-  Probe: probe,
+  Host: hostStatusSchema,
+  Probe: probeStatusSchema,
   Refusal: guardRefusalSchema,
-  Outlet: power.outlet,
-  Device: power.device,
+  Outlet: power.outletSchema,
+  Device: power.deviceStatusSchema,
   Reference: referenceTargetSchema,
-  PowerOperation: power.operation,
+  PowerOperation: power.powerOperationSchema,
   Leg: power.outletStepSchema,
   PowerRequest: power.powerRequestSchema,
-  Event: event,
-  Health: health,
+  Event: eventSchema,
+  Health: healthSchema,
   HookAnswer: hookResponse,
-  Alert: alerts.alert,
-  Delivery: alerts.delivery,
-  Silence: alerts.silence,
-  NotificationChannel: alerts.notificationChannel,
-  Drill: alerts.drill,
+  Alert: alerts.alertSchema,
+  Delivery: alerts.deliverySchema,
+  Silence: alerts.silenceSchema,
+  NotificationChannel: alerts.notificationChannelSchema,
+  Drill: alerts.drillSchema,
   DrillLeg: alerts.drillChannelResultSchema,
   HeartbeatIn: alerts.incomingHeartbeatSchema,
   HeartbeatOut: alerts.outgoingHeartbeatSchema,
-  Cluster: clusters.cluster,
-  ClusterNode: clusters.clusterNode,
-  CheckResult: checkResult,
-  Quorum: clusters.quorum,
+  Cluster: clusters.clusterSchema,
+  ClusterNode: clusters.clusterNodeSchema,
+  CheckResult: checkResultSchema,
+  Quorum: clusters.quorumSchema,
   Ha: clusters.haStatusSchema,
-  ClusterStorage: clusters.clusterStorage,
-  ReplicationJob: clusters.replicationJob,
-  RunningTask: clusters.runningTask,
-  Unread: clusters.readFailure,
+  ClusterStorage: clusters.clusterStorageSchema,
+  ReplicationJob: clusters.replicationJobSchema,
+  RunningTask: clusters.runningTaskSchema,
+  Unread: clusters.readFailureSchema,
   GuestsBrief: clusters.guestSummarySchema,
-  Guest: clusters.guest,
-  HistoryLine: clusters.historyLine,
+  Guest: clusters.guestSchema,
+  HistoryLine: clusters.historySeriesSchema,
   AlertingBrief: alerts.alertingSummarySchema,
-  AuditFinding: finding,
+  AuditFinding: auditFindingSchema,
   Problem: power.codedErrorSchema,
   Past: pastTimeSchema,
   Future: futureTimeSchema,
-  Reboot: reboot,
-  Session: session,
-  Error: apiError,
+  Reboot: rebootSchema,
+  Session: sessionSchema,
+  Error: apiErrorSchema,
 }
 
 const INTRODUCTION = `The same API is served on the HTTP port and on the Unix socket \`control.sock\` in the state directory (mode 0660).
@@ -82,48 +88,49 @@ const SECURITY_SCHEMES = {
 }
 
 /** Returns the OpenAPI 3.1 document of the HTTP API, generated from the route tables and their schemas. */
-export function openApiDocument() {
+export function buildOpenApiDocument() {
   const routes = Object.entries<Route>({ ...ROUTES, ...SESSION_ROUTES })
-  const hooks = Object.entries<HookRoute>(HOOKS)
-  const { components, ofAnswer } = responseSchemas([...routes, ...hooks].map(([, { answer }]) => answer))
+  const hooks = Object.entries<HookRoute>(HOOK_ROUTES)
+  const { components, ofAnswer } = buildResponseSchemas([...routes, ...hooks].map(([, { answer }]) => answer))
   const paths: Record<string, Record<string, object>> = {}
-  const add = (method: string, path: string, operation: OpenApiOperation) => {
+  const addOperation = (method: string, path: string, operation: OpenApiOperation) => {
     const { query, body, isBodyOptional, responses, ...rest } = operation
-    const parameters = parametersOf(path, query)
+    const parameters = buildParameters(path, query)
     const template = path.replace(/:(\w+)/g, '{$1}')
     paths[template] ??= {}
     paths[template][method.toLowerCase()] = {
       tags: [path.replace('/api/v1', '').split('/')[1]],
       ...rest,
       ...(parameters.length > 0 && { parameters }),
-      ...(body && { requestBody: { required: !isBodyOptional, content: jsonContent(inputSchema(body)) } }),
+      ...(body && { requestBody: { required: !isBodyOptional, content: jsonContent(toInputSchema(body)) } }),
       responses: { ...responses, default: { $ref: '#/components/responses/Error' } },
     }
   }
-  for (const [name, route] of routes) add(route.method, route.path, routeOperation(name, route, ofAnswer(route.answer)))
+  for (const [name, route] of routes)
+    addOperation(route.method, route.path, buildRouteOperation(name, route, ofAnswer(route.answer)))
   for (const [name, { method, path, says, body, answer }] of hooks) {
     const hook = {
       description: `${says}\n\n${HOOK_ACCESS_NOTE}`,
       security: [{ hookToken: [] }, { hookLogin: [] }, { hookQuery: [] }],
       responses: { 200: { description: 'Accepted.', content: jsonContent(ofAnswer(answer)) } },
     }
-    const takesGet = method.includes('GET')
-    add('POST', path, {
+    const acceptsGet = method.includes('GET')
+    addOperation('POST', path, {
       operationId: `${name}Hook`,
       ...hook,
       body: body ?? z.looseObject({}),
-      isBodyOptional: takesGet,
+      isBodyOptional: acceptsGet,
     })
-    if (takesGet) add('GET', path, { operationId: `${name}HookByGet`, ...hook })
+    if (acceptsGet) addOperation('GET', path, { operationId: `${name}HookByGet`, ...hook })
   }
-  for (const [path, operation] of Object.entries(OTHER_ROUTES)) add('GET', path, operation)
+  for (const [path, operation] of Object.entries(OTHER_ROUTES)) addOperation('GET', path, operation)
   return {
     openapi: '3.1.0',
     info: { title: 'proxmox-watchdog', version: '1', description: INTRODUCTION },
     servers: [{ url: '{origin}', variables: { origin: { default: 'http://127.0.0.1:8000' } } }],
     security: [{}, { token: [] }],
     paths,
-    components: { securitySchemes: SECURITY_SCHEMES, responses: { Error: errorResponse() }, schemas: components },
+    components: { securitySchemes: SECURITY_SCHEMES, responses: { Error: buildErrorResponse() }, schemas: components },
   }
 }
 
@@ -145,16 +152,16 @@ const METRICS_RESPONSES = {
 }
 const REDIRECT_RESPONSES = { 302: { description: 'The browser is redirected.' } }
 
-function healthCheck(operationId: string, healthy: string): OpenApiOperation {
+function buildHealthOperation(operationId: string, successDescription: string): OpenApiOperation {
   const content = jsonContent({
-    anyOf: [schemaRef('Health'), inputSchema(z.object({ live: z.boolean(), ready: z.boolean() }))],
+    anyOf: [schemaRef('Health'), toInputSchema(z.object({ live: z.boolean(), ready: z.boolean() }))],
   })
   const access = 'If `http.read` is `login`, unauthenticated callers receive only `live` and `ready`.'
   return {
     operationId,
     description: `A health check for load balancers and Kubernetes. ${access}\n\n${describeFormerNames('health')}`,
     responses: {
-      200: { description: healthy, content },
+      200: { description: successDescription, content },
       503: { description: 'The check failed. The response body lists the reasons.', content },
     },
   }
@@ -180,8 +187,8 @@ const OTHER_ROUTES: Readonly<Record<string, OpenApiOperation>> = {
       '4XX': { description: 'The target is missing or unknown, or a login is required.' },
     },
   },
-  '/healthz': healthCheck('healthz', 'The probe loop is running and the state database is writable.'),
-  '/readyz': healthCheck(
+  '/healthz': buildHealthOperation('healthz', 'The probe loop is running and the state database is writable.'),
+  '/readyz': buildHealthOperation(
     'readyz',
     'The probe loop is running, the state database is writable, and the initial probes have finished.',
   ),
@@ -209,58 +216,66 @@ const ACCESS_NOTES = {
   operator: 'On the HTTP port, the caller must have the operator role.',
 }
 
-function routeOperation(name: string, route: Route, schema: Schema): OpenApiOperation {
-  const { on, says, query, body, stream, noWith } = route
-  const needs = on === 'socket' ? HTTP_ACCESS_RULES[name as SocketRoute].needs : on
+function buildRouteOperation(name: string, route: Route, schema: Schema): OpenApiOperation {
+  const { on, says, query, body, stream, refusalStatus } = route
+  const accessLevel = on === 'socket' ? HTTP_ACCESS_RULES[name as SocketRoute].needs : on
   // OpenAPI 3.1 cannot describe the items of a stream, so this extension mirrors `itemSchema` from OpenAPI 3.2.
   const content = stream ? { 'text/event-stream': { 'x-itemSchema': schema } } : jsonContent(schema)
   return {
     operationId: name,
-    description: [says, ACCESS_NOTES[needs], describeFormerNames(name)].filter((part) => part !== '').join('\n\n'),
-    ...(needs === 'operator' && { security: [{ token: ['operator'] }] }),
+    description: [says, ACCESS_NOTES[accessLevel], describeFormerNames(name)]
+      .filter((part) => part !== '')
+      .join('\n\n'),
+    ...(accessLevel === 'operator' && { security: [{ token: ['operator'] }] }),
     query,
     body,
     responses: {
       200: { description: 'Success.', content },
-      ...(noWith && { [noWith]: { description: 'The request was refused, and `ok` is false.', content } }),
+      ...(refusalStatus && {
+        [refusalStatus]: { description: 'The request was refused, and `ok` is false.', content },
+      }),
     },
   }
 }
 
 function describeFormerNames(route: string): string {
-  const fields = Object.entries(FORMER_FIELDS[route] ?? {}).map(([path, former]) => `\`${path}\` as \`${former}\``)
+  const fields = Object.entries(FORMER_FIELDS[route] ?? {}).map(
+    ([path, formerName]) => `\`${path}\` as \`${formerName}\``,
+  )
   return fields.length === 0 ? '' : `These fields also appear under their former names: ${fields.join(', ')}.`
 }
 
-function errorResponse(): object {
-  const rows = Object.entries(API_ERRORS).map(([code, [status, says]]) => `| \`${code}\` | ${status} | ${says} |`)
+function buildErrorResponse(): object {
+  const rows = Object.entries(API_ERRORS).map(([code, [status, meaning]]) => `| \`${code}\` | ${status} | ${meaning} |`)
   const description = ['The request failed.', '', '| code | status | meaning |', '|---|---|---|', ...rows].join('\n')
   return { description, content: jsonContent(schemaRef('Error')) }
 }
 
-function parametersOf(path: string, query: z.ZodType = z.object({})): object[] {
-  const { properties = {}, required = [] } = inputSchema(query)
-  const inPath = [...path.matchAll(/:(\w+)/g)].map(([, name]) => {
+function buildParameters(path: string, query: z.ZodType = z.object({})): object[] {
+  const { properties = {}, required = [] } = toInputSchema(query)
+  const pathParameters = [...path.matchAll(/:(\w+)/g)].map(([, name]) => {
     return { name, in: 'path', required: true, schema: { type: name === 'id' ? 'integer' : 'string' } }
   })
-  const inQuery = Object.entries(properties as Record<string, Schema>).map(([name, { description, ...schema }]) => {
-    return { name, in: 'query', required: required.includes(name), description, schema }
-  })
-  return [...inPath, ...inQuery]
+  const queryParameters = Object.entries(properties as Record<string, Schema>).map(
+    ([name, { description, ...schema }]) => {
+      return { name, in: 'query', required: required.includes(name), description, schema }
+    },
+  )
+  return [...pathParameters, ...queryParameters]
 }
 
-function inputSchema(schema: z.ZodType): Schema {
+function toInputSchema(schema: z.ZodType): Schema {
   return withoutSchemaId(
     z.toJSONSchema(schema, { io: 'input', override: ({ jsonSchema }) => removeRedundantConstraints(jsonSchema) }),
   )
 }
 
 /** Converts all response schemas together, so that zod writes a reference wherever one contains a named schema. */
-function responseSchemas(answers: readonly z.ZodType[]) {
+function buildResponseSchemas(responses: readonly z.ZodType[]) {
   const registry = z.registry<{ id: string }>()
   for (const [id, schema] of Object.entries(COMPONENT_SCHEMAS)) registry.add(schema, { id })
-  const contained = answers.map((answer) => z.array(answer))
-  for (const [index, list] of contained.entries()) registry.add(list, { id: `${index}` })
+  const wrappedSchemas = responses.map((response) => z.array(response))
+  for (const [index, list] of wrappedSchemas.entries()) registry.add(list, { id: `${index}` })
   const { schemas } = z.toJSONSchema(registry, {
     uri: (id) => schemaRef(id).$ref,
     override: ({ jsonSchema }) => {
@@ -276,7 +291,7 @@ function responseSchemas(answers: readonly z.ZodType[]) {
     ),
     // Each response schema was wrapped in an array, so that zod emits a reference for a named schema and inlines any
     // other.
-    ofAnswer: (answer: z.ZodType) => schemas[answers.indexOf(answer)]?.items as Schema,
+    ofAnswer: (response: z.ZodType) => schemas[responses.indexOf(response)]?.items as Schema,
   }
 }
 

@@ -39,7 +39,7 @@ export const PAGE_PATHS = {
  * The server sends an update on each stream at least this often, so a longer gap means that the connection was lost or
  * that a proxy is buffering it.
  */
-export const HEARTBEAT_MS = 2_000
+export const STREAM_HEARTBEAT_MS = 2_000
 
 /** Unix milliseconds on the watchdog's clock. Compare it with `OverviewUpdate.now`, never with the browser's clock. */
 export type ServerTimeMs = number
@@ -53,11 +53,10 @@ export type Tone = 'ok' | 'info' | 'unknown' | 'warning' | 'critical'
 const TONES_BY_SEVERITY: readonly Tone[] = ['critical', 'warning', 'info', 'unknown', 'ok']
 
 /** Sorts the most severe tone first. */
-export const compareTones = (one: Tone, other: Tone) =>
-  TONES_BY_SEVERITY.indexOf(one) - TONES_BY_SEVERITY.indexOf(other)
+export const compareTones = (a: Tone, b: Tone) => TONES_BY_SEVERITY.indexOf(a) - TONES_BY_SEVERITY.indexOf(b)
 
 /** A sentence for display. If `due` is set, the page appends a countdown to that time. */
-export type TimedSentence = { readonly sentence: string; readonly due?: ServerTimeMs }
+export type CountdownMessage = { readonly sentence: string; readonly due?: ServerTimeMs }
 export type StatusMessage = { readonly tone: Tone; readonly sentence: string }
 
 /** The parts of the overview that are sent in full whenever they change. */
@@ -90,7 +89,7 @@ export type OverviewSections = {
     readonly channels: readonly string[]
   }
   /** The running power failure plan, or null. `next` describes the stage that is due first. */
-  readonly powerFailure: { readonly next?: TimedSentence } | null
+  readonly powerFailure: { readonly next?: CountdownMessage } | null
   /**
    * The UPS status, or null if no UPS is configured. `plan` describes each stage of the power failure plan in one sentence.
    */
@@ -193,7 +192,7 @@ export type HostRow = Pick<Host, 'address' | 'cluster' | 'verdict' | 'watchedOnl
   /** The warnings about this host's setup, such as an outlet that may be assigned incorrectly. */
   readonly remarks: readonly string[]
   /** The watchdog's next step for this host. It is missing if the host is healthy. */
-  readonly next?: TimedSentence
+  readonly next?: CountdownMessage
   readonly node?: NodeSummary
 }
 
@@ -328,7 +327,7 @@ const VALID_MATCHER = /^[\w.-]{1,200}="\P{Cc}{0,400}"$/u
  * Returns a matcher for every label of an alert that can be expressed as one, so that a silence with these matchers
  * does not mute other alerts.
  */
-export function matchersOf(labels: Alert['labels']): string[] {
+export function buildSilenceMatchers(labels: Alert['labels']): string[] {
   return Object.entries(labels)
     .map(([name, value]) => `${name}="${value.replaceAll(/["\\]/g, '\\$&').replaceAll('\n', '\\n')}"`)
     .filter((matcher) => VALID_MATCHER.test(matcher))
@@ -364,14 +363,14 @@ export type TableUpdate<T extends Row> = { readonly rows: readonly T[]; readonly
  * Merges an update into the overview. Unchanged parts keep their object identity, so that they need not be rendered
  * again.
  */
-export function applyUpdate(before: Overview | undefined, { sections, tables }: OverviewUpdate): Overview {
-  if (before !== undefined && sections === undefined && tables === undefined) return before
-  const changed = Object.entries<TableUpdate<Row>>(tables ?? {}).map(([name, { rows, order }]) => {
-    const old: readonly Row[] = before?.[name as keyof OverviewTables] ?? []
-    const byId = new Map([...old, ...rows].map((row) => [row.id, row]))
+export function applyUpdate(previous: Overview | undefined, { sections, tables }: OverviewUpdate): Overview {
+  if (previous !== undefined && sections === undefined && tables === undefined) return previous
+  const mergedTables = Object.entries<TableUpdate<Row>>(tables ?? {}).map(([name, { rows, order }]) => {
+    const previousRows: readonly Row[] = previous?.[name as keyof OverviewTables] ?? []
+    const byId = new Map([...previousRows, ...rows].map((row) => [row.id, row]))
     return [name, order?.map((id) => byId.get(id)) ?? [...byId.values()]]
   })
-  return { ...before, ...sections, ...Object.fromEntries(changed) }
+  return { ...previous, ...sections, ...Object.fromEntries(mergedTables) }
 }
 
 /**
@@ -412,7 +411,7 @@ export type PowerPlan = {
 }
 
 type WithoutCaller<T> = T extends unknown ? Omit<T, 'by'> : never
-type NodeName = { readonly node: string; readonly cluster?: string }
+type NodeSelector = { readonly node: string; readonly cluster?: string }
 
 type UpdateOptions = { readonly only?: readonly string[]; readonly securityOnly?: boolean; readonly now?: boolean }
 
@@ -440,14 +439,14 @@ export type Action =
     }
   | { readonly order: 'end-silence'; readonly id: number }
   | { readonly order: 'drill'; readonly channel?: string }
-  | (NodeName & {
+  | (NodeSelector & {
       readonly order: 'disarm'
       readonly forMs?: number
       readonly reason?: string
       readonly mode?: 'freeze' | 'ignore'
       readonly acceptsQuorumLoss?: boolean
     })
-  | (NodeName & { readonly order: 'arm' })
+  | (NodeSelector & { readonly order: 'arm' })
   | { readonly order: 'rehearse' }
   /** Starts the power failure plan of this UPS now. */
   | { readonly order: 'force-shutdown'; readonly ups: string }

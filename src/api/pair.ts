@@ -1,7 +1,7 @@
 import { z } from 'zod'
 import { pastTimeSchema } from './values.ts'
 
-const instance = z.object({
+const instanceSchema = z.object({
   name: z.string(),
   role: z.enum(['leader', 'follower', 'detached', 'observer', 'not-responding', 'unknown']),
   version: z.string(),
@@ -16,13 +16,13 @@ const instance = z.object({
     .array(z.string())
     .describe('the settings that differ between the listed instance and the responding instance'),
 })
-export type Instance = z.infer<typeof instance>
+export type Instance = z.infer<typeof instanceSchema>
 
 export const instancePairSchema = z.object({
   name: z.string().describe('the name of the responding instance'),
   role: z.enum(['leader', 'follower', 'detached']),
   leader: z.object({ name: z.string(), url: z.string().optional(), since: pastTimeSchema.optional() }).optional(),
   etcdError: z.string().optional().describe('why etcd is unavailable'),
-  instances: z.array(instance),
+  instances: z.array(instanceSchema),
 })
-export type Pair = z.infer<typeof instancePairSchema>
+export type InstancePair = z.infer<typeof instancePairSchema>

@@ -3,7 +3,7 @@ import { PATCH_STATES } from '../core/patching/run.ts'
 import type { Route } from './route.ts'
 import { durationMsSchema, pastTimeSchema, singleLineString } from './values.ts'
 
-const patchedGuest = z.strictObject({
+const patchedGuestSchema = z.strictObject({
   name: singleLineString(255),
   state: z.enum(PATCH_STATES),
   step: singleLineString(200).optional().describe('the Ansible task that is running or has failed'),
@@ -15,24 +15,24 @@ const patchedGuest = z.strictObject({
   skipped: singleLineString(200).optional().describe('why the guest cannot be patched'),
 })
 
-export const patchReport = z.strictObject({
+export const patchReportSchema = z.strictObject({
   run: z.string().regex(/^[\w-]{1,64}$/, 'expected 1 to 64 letters, digits, underscores or hyphens'),
   playbook: singleLineString(255).optional(),
-  guests: z.array(patchedGuest).default([]).describe('the guests whose state has changed'),
+  guests: z.array(patchedGuestSchema).default([]).describe('the guests whose state has changed'),
   ended: z.boolean().optional(),
   error: singleLineString(600).optional().describe('why the run stopped before the playbook finished'),
 })
 
-export const patchRun = z.object({
+export const patchRunSchema = z.object({
   id: z.string(),
   playbook: z.string().optional(),
   state: z.enum(['running', 'succeeded', 'failed']),
   started: pastTimeSchema,
   reported: pastTimeSchema.describe('when the run last reported progress; for a finished run, this is its end time'),
   sentence: z.string(),
-  guests: z.array(patchedGuest),
+  guests: z.array(patchedGuestSchema),
 })
-export type PatchRunResponse = z.infer<typeof patchRun>
+export type PatchRunResponse = z.infer<typeof patchRunSchema>
 
 const guestIdFields = { cluster: singleLineString(255).optional(), vmid: z.int().min(100) }
 
@@ -61,16 +61,16 @@ export const PATCHING_ROUTES = {
     path: '/api/v1/patching',
     on: 'both',
     says: 'Lists recent guest patching runs, newest first.',
-    answer: z.object({ runs: z.array(patchRun) }),
+    answer: z.object({ runs: z.array(patchRunSchema) }),
   },
   reportPatching: {
     method: 'POST',
     path: '/api/v1/patching/reports',
     on: 'socket',
     says: 'Records the progress of an Ansible run. A single summary notification is sent when the run finishes.',
-    body: patchReport,
+    body: patchReportSchema,
     answer: patchingResponse,
-    noWith: 409,
+    refusalStatus: 409,
   },
   restorePoint: {
     method: 'POST',
@@ -86,6 +86,6 @@ export const PATCHING_ROUTES = {
       rollsBack: z.boolean().optional().describe('whether the guest may be rolled back automatically'),
       runsWatchdog: z.boolean().optional(),
     }),
-    noWith: 409,
+    refusalStatus: 409,
   },
 } as const satisfies Record<string, Route>

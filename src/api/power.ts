@@ -3,7 +3,7 @@ import { callerNameSchema, durationMsSchema, futureTimeSchema, pastTimeSchema, s
 
 export const codedErrorSchema = z.object({ code: z.string(), sentence: z.string() })
 
-export const outlet = z.object({
+export const outletSchema = z.object({
   device: z.string(),
   outlet: z.string().describe('the configured number or name of the outlet; empty for a BMC'),
   label: z.string().optional().describe('the configured outlet label'),
@@ -26,9 +26,9 @@ export const outlet = z.object({
   tripped: z.string().optional().describe('why the device’s own protection turned the outlet off'),
   offOnPurpose: z.object({ by: z.string(), since: pastTimeSchema }).optional(),
 })
-export type Outlet = z.infer<typeof outlet>
+export type Outlet = z.infer<typeof outletSchema>
 
-export const device = z.object({
+export const deviceStatusSchema = z.object({
   name: z.string(),
   driver: z.string(),
   reachable: z.boolean().nullable().describe('whether the power device is reachable; null until it has been checked'),
@@ -39,10 +39,10 @@ export const device = z.object({
   lastError: codedErrorSchema.optional(),
   faults: z.array(codedErrorSchema).optional().describe('device faults that make the hosts’ outlets unreliable'),
 })
-export type Device = z.infer<typeof device>
+export type Device = z.infer<typeof deviceStatusSchema>
 
-export const outlets = z.object({ outlets: z.array(outlet), devices: z.array(device) })
-export type Outlets = z.infer<typeof outlets>
+export const outletsResponse = z.object({ outlets: z.array(outletSchema), devices: z.array(deviceStatusSchema) })
+export type OutletsResponse = z.infer<typeof outletsResponse>
 
 export const outletStepSchema = z.object({
   device: z.string(),
@@ -56,7 +56,7 @@ export const outletStepSchema = z.object({
   lastError: codedErrorSchema.optional(),
 })
 
-export const operation = z.object({
+export const powerOperationSchema = z.object({
   id: z.string(),
   target: z.string().describe('a host, or outlet:DEVICE/OUTLET'),
   kind: z.enum(['cycle', 'off', 'on']),
@@ -73,7 +73,7 @@ export const operation = z.object({
   verifiesMapping: z.boolean(),
   legs: z.array(outletStepSchema),
 })
-export type Operation = z.infer<typeof operation>
+export type Operation = z.infer<typeof powerOperationSchema>
 
 export const powerRequestSchema = z.object({
   id: z.string(),
@@ -92,7 +92,7 @@ export type PowerRequest = z.infer<typeof powerRequestSchema>
 const targetNameSchema = singleLineString(255)
 const reasonSchema = singleLineString(500)
 
-const switchOrder = z
+const switchOrderSchema = z
   .strictObject({
     by: callerNameSchema,
     order: z.literal('switch'),
@@ -122,7 +122,7 @@ const switchOrder = z
   })
 
 export const orderRequestSchema = z.discriminatedUnion('order', [
-  switchOrder,
+  switchOrderSchema,
   z.strictObject({
     by: callerNameSchema,
     order: z.literal('pause'),

@@ -4,12 +4,12 @@ import { PROBLEM_KINDS } from '../core/problems/types.ts'
 import type { Route } from './route.ts'
 import { futureTimeSchema, pastTimeSchema } from './values.ts'
 
-const severity = z.enum(ALERT_SEVERITIES)
+const severitySchema = z.enum(ALERT_SEVERITIES)
 
 export const problemSchema = z.object({
   id: z.string().describe('an ID such as `host/pve3` that stays the same for as long as the problem persists'),
   kind: z.enum(PROBLEM_KINDS),
-  severity: severity.describe('the severity to display; planned work is always `info`'),
+  severity: severitySchema.describe('the severity to display; planned work is always `info`'),
   planned: z.boolean().describe('whether this is planned work that has neither failed nor taken longer than expected'),
   title: z.string(),
   detail: z.string().optional(),
@@ -23,7 +23,7 @@ export const problemSchema = z.object({
     .describe('when the current action is expected to finish'),
   needsPerson: z.boolean(),
   action: z.string().optional().describe('what the operator needs to know or do'),
-  consequences: z.array(z.object({ sentence: z.string(), severity, alert: z.int().optional() })),
+  consequences: z.array(z.object({ sentence: z.string(), severity: severitySchema, alert: z.int().optional() })),
   since: pastTimeSchema,
   host: z.string().optional(),
   cluster: z.string().optional(),

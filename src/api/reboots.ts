@@ -3,11 +3,13 @@ import { REBOOT_CAUSES, type RebootCause } from '../core/reboots/types.ts'
 import type { Route } from './route.ts'
 import { pastTimeSchema } from './values.ts'
 
-const causes = Object.keys(REBOOT_CAUSES) as [RebootCause, ...RebootCause[]]
-const cause = z.enum(causes)
+const REBOOT_CAUSE_CODES = Object.keys(REBOOT_CAUSES) as [RebootCause, ...RebootCause[]]
+const rebootCauseSchema = z.enum(REBOOT_CAUSE_CODES)
 
-export const rebootVerdict = z.object({
-  cause: cause.describe('a stable code for the reboot cause; docs/reboots.md explains each code and what to do'),
+export const rebootVerdictSchema = z.object({
+  cause: rebootCauseSchema.describe(
+    'a stable code for the reboot cause; docs/reboots.md explains each code and what to do',
+  ),
   confidence: z
     .enum(['certain', 'probable', 'possible'])
     .describe('`certain` means that the logs state the cause, and `possible` means a plausible guess'),
@@ -25,26 +27,26 @@ export const rebootVerdict = z.object({
     )
     .describe('the log lines that show the cause'),
   missing: z.array(z.string()).describe('unavailable evidence that could have narrowed down the cause'),
-  couldBe: z.array(cause).describe('other causes that are consistent with the same evidence'),
-  before: cause.optional().describe('why the node was down before its power was cut'),
+  couldBe: z.array(rebootCauseSchema).describe('other causes that are consistent with the same evidence'),
+  before: rebootCauseSchema.optional().describe('why the node was down before its power was cut'),
 })
-export type RebootVerdictReport = z.infer<typeof rebootVerdict>
+export type RebootVerdictReport = z.infer<typeof rebootVerdictSchema>
 
-export const reboot = rebootVerdict.extend({
+export const rebootSchema = rebootVerdictSchema.extend({
   boot: z.int().describe('the reboot index: -1 is the most recent, and -2 is the one before it'),
   bootId: z.string().optional().describe('the ID of the new boot'),
   began: pastTimeSchema.describe('when the new boot began'),
   lastLife: pastTimeSchema.optional().describe('the last sign of life before the reboot'),
 })
-export type Reboot = z.infer<typeof reboot>
+export type Reboot = z.infer<typeof rebootSchema>
 
-export const reboots = z.object({
+export const rebootsResponse = z.object({
   cluster: z.string(),
   node: z.string(),
   host: z.string().optional().describe('the configured host name of the node'),
-  reboots: z.array(reboot).describe('newest first'),
+  reboots: z.array(rebootSchema).describe('newest first'),
 })
-export type Reboots = z.infer<typeof reboots>
+export type RebootsResponse = z.infer<typeof rebootsResponse>
 
 export const rebootsQuery = z.strictObject({
   boot: z.coerce.number().int().min(-50).max(-1).optional().describe('return only this reboot; -1 is the newest'),
@@ -63,6 +65,6 @@ export const REBOOT_ROUTES = {
       'Why a Proxmox node rebooted. `:node` is its name, `CLUSTER/NODE` (with %2F), or its configured host name. ' +
       'If the newest reboot has not been analysed yet, this request analyses it, which may take a few seconds.',
     query: rebootsQuery,
-    answer: reboots,
+    answer: rebootsResponse,
   },
 } as const satisfies Record<string, Route>

@@ -1,22 +1,22 @@
-import type { AlertDefinition } from '../core/alert-catalog/own-types.ts'
+import type { AlertDefinition } from '../core/alert-catalog/built-in-types.ts'
 import { BUILT_IN_ALERTS } from '../core/checks/catalog.ts'
 import { EVENT_CODES, GUARDS } from '../core/codes.ts'
-import { durationText } from '../core/phrase.ts'
+import { formatDurationText } from '../core/format.ts'
 
 /** Returns the full text of docs/codes.md. */
 export function renderCodesReference(): string {
   const guards = Object.entries(GUARDS).map(([code, sentence]) => `| \`${code}\` | ${sentence} |`)
-  const happenings = Object.entries(EVENT_CODES).map(
+  const events = Object.entries(EVENT_CODES).map(
     ([code, [severity, sentence]]) => `| \`${code}\` | ${severity} | ${sentence} |`,
   )
   const alerts = Object.entries<AlertDefinition>(BUILT_IN_ALERTS).map(([name, alert]) => {
-    const after =
+    const delay =
       alert.kind === 'notice'
         ? 'once, immediately'
         : alert.forMs === 0
           ? 'immediately'
-          : `after ${durationText(alert.forMs)}`
-    return `| [${name}](runbook.md#${name.toLowerCase()}) | ${alert.severity} | ${after} | ${alert.means} |`
+          : `after ${formatDurationText(alert.forMs)}`
+    return `| [${name}](runbook.md#${name.toLowerCase()}) | ${alert.severity} | ${delay} | ${alert.means} |`
   })
   return `# Codes
 
@@ -37,7 +37,7 @@ Everything that the watchdog reports, in \`proxmox-watchdog events\`, its log an
 
 | code | severity | meaning |
 |---|---|---|
-${happenings.join('\n')}
+${events.join('\n')}
 
 ## Alerts
 

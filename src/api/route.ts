@@ -16,5 +16,5 @@ export type Route = {
   /** If set, the response is an endless stream of server-sent events, each of which matches the `answer` schema. */
   readonly stream?: true
   /** The HTTP status of a refused request. The body then has the same schema as a successful response. */
-  readonly noWith?: number
+  readonly refusalStatus?: number
 }

@@ -4,15 +4,15 @@ import { AUDIT_ROUTES } from './audit.ts'
 import { BACKUP_ROUTES } from './backups.ts'
 import { CHECK_ROUTES } from './checks.ts'
 import { CLUSTER_ROUTES } from './cluster.ts'
-import { event, events, eventsQuery, streamQuery } from './events.ts'
+import { eventListSchema, eventSchema, eventsQuery, streamQuery } from './events.ts'
 import { GUEST_ORDER_ROUTES } from './guest-orders.ts'
 import { GUEST_WATCHDOG_ROUTES } from './guest-watchdog.ts'
 import { PATCHING_ROUTES } from './patching.ts'
-import { orderRequestSchema, orderResponse, outlets } from './power.ts'
+import { orderRequestSchema, orderResponse, outletsResponse } from './power.ts'
 import { PROBLEM_ROUTES } from './problems.ts'
 import { REBOOT_ROUTES } from './reboots.ts'
 import type { Route } from './route.ts'
-import { health, hostReport, status } from './status.ts'
+import { healthSchema, hostReportSchema, statusResponse } from './status.ts'
 import { UPDATE_ROUTES } from './updates.ts'
 import { UPS_ROUTES } from './ups.ts'
 import { WHAT_IF_ROUTES } from './what-if.ts'
@@ -45,14 +45,14 @@ export const ROUTES = {
     path: '/api/v1/status',
     on: 'both',
     says: 'The overall status of the watchdog, its hosts and its power devices.',
-    answer: status,
+    answer: statusResponse,
   },
   host: {
     method: 'GET',
     path: '/api/v1/hosts/:host',
     on: 'both',
     says: 'The probe results, safety checks and next planned step of one host.',
-    answer: hostReport,
+    answer: hostReportSchema,
   },
   events: {
     method: 'GET',
@@ -60,15 +60,21 @@ export const ROUTES = {
     on: 'both',
     says: 'The event history.',
     query: eventsQuery,
-    answer: events,
+    answer: eventListSchema,
   },
-  outlets: { method: 'GET', path: '/api/v1/outlets', on: 'both', says: 'Power devices and outlets.', answer: outlets },
+  outlets: {
+    method: 'GET',
+    path: '/api/v1/outlets',
+    on: 'both',
+    says: 'Power devices and outlets.',
+    answer: outletsResponse,
+  },
   health: {
     method: 'GET',
     path: '/api/v1/health',
     on: 'both',
     says: 'Returns the health of the watchdog itself. The HTTP status is always 200. See also /healthz and /readyz.',
-    answer: health,
+    answer: healthSchema,
   },
   stream: {
     method: 'GET',
@@ -78,7 +84,7 @@ export const ROUTES = {
       'Streams new events as server-sent events, with the event’s ID in `id` and its JSON in `data`. ' +
       'With `after`, stored events are sent first, so that no events are missed after reconnecting.',
     query: streamQuery,
-    answer: event,
+    answer: eventSchema,
     stream: true,
   },
   orders: {
@@ -88,7 +94,7 @@ export const ROUTES = {
     says: 'Submits a command to switch power, pause, resume, start or end maintenance, clear a lockout, accept a replaced device, or postpone a power failure stage.',
     body: orderRequestSchema,
     answer: orderResponse,
-    noWith: 409,
+    refusalStatus: 409,
   },
   reload: {
     method: 'POST',
@@ -96,7 +102,7 @@ export const ROUTES = {
     on: 'socket',
     says: 'Reloads the configuration. If the new one is invalid, the old one stays in effect.',
     answer: reloadResponse,
-    noWith: 409,
+    refusalStatus: 409,
   },
   backup: {
     method: 'POST',

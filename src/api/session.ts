@@ -1,7 +1,7 @@
 import { z } from 'zod'
 import type { Route } from './route.ts'
 
-export const session = z.object({
+export const sessionSchema = z.object({
   user: z
     .object({
       name: z.string(),
@@ -22,7 +22,7 @@ export const session = z.object({
   }),
   problem: z.string().optional().describe('why the last OpenID Connect or proxy login was rejected'),
 })
-export type Session = z.infer<typeof session>
+export type Session = z.infer<typeof sessionSchema>
 
 export const loginRequest = z.strictObject({ name: z.string().max(256), password: z.string().max(1024) })
 export type LoginRequest = z.infer<typeof loginRequest>
@@ -36,7 +36,7 @@ export const SESSION_ROUTES = {
     path: '/api/v1/session',
     on: 'port',
     says: 'The caller’s identity and permissions, and the available login methods. Does not require authentication.',
-    answer: session,
+    answer: sessionSchema,
   },
   login: {
     method: 'POST',
@@ -44,14 +44,14 @@ export const SESSION_ROUTES = {
     on: 'port',
     says: 'Logs in with a password and sets the session cookie. The body must be sent as `application/json`.',
     body: loginRequest,
-    answer: session,
+    answer: sessionSchema,
   },
   logout: {
     method: 'POST',
     path: '/api/v1/session/logout',
     on: 'port',
     says: 'Ends the session.',
-    answer: session,
+    answer: sessionSchema,
   },
 } as const satisfies Record<string, Route>
 

@@ -1,13 +1,13 @@
 import { z } from 'zod'
 import { PROTECTION_GAP_CODES } from '../core/protection.ts'
-import { alertingSummarySchema, selfCheck } from './alerts.ts'
-import { event } from './events.ts'
+import { alertingSummarySchema, selfCheckSchema } from './alerts.ts'
+import { eventSchema } from './events.ts'
 import { instancePairSchema } from './pair.ts'
-import { device, operation, outlet, powerRequestSchema } from './power.ts'
+import { deviceStatusSchema, outletSchema, powerOperationSchema, powerRequestSchema } from './power.ts'
 import { problemSchema } from './problems.ts'
 import { futureTimeSchema, isoTimestampSchema, pastTimeSchema, siteProblemSchema } from './values.ts'
 
-export const health = z.object({
+export const healthSchema = z.object({
   live: z.boolean().describe('whether the probe loop is running and the state can be written'),
   ready: z.boolean().describe('whether the watchdog is live and has finished probing the hosts for the first time'),
   reasons: z.array(z.string()).describe('the reasons why the watchdog is not live or not ready'),
@@ -16,12 +16,12 @@ export const health = z.object({
   rounds: z.int().describe('how many times the probe loop has run since startup'),
   lateRounds: z.int().describe('how many runs of the probe loop started late or were skipped'),
   storeWritable: z.boolean(),
-  proved: selfCheck.optional().describe('the self-check result that is reported in outgoing heartbeats'),
+  proved: selfCheckSchema.optional().describe('the self-check result that is reported in outgoing heartbeats'),
   alerting: alertingSummarySchema.optional().describe('the health of the alerting system'),
 })
-export type Health = z.infer<typeof health>
+export type Health = z.infer<typeof healthSchema>
 
-export const probe = z.object({
+export const probeStatusSchema = z.object({
   name: z.string(),
   proves: z
     .enum(['kernel', 'userland', 'none'])
@@ -37,7 +37,7 @@ export const guardRefusalSchema = z.object({ code: z.string(), sentence: z.strin
 
 export const nextStepSchema = z.object({ sentence: z.string(), due: futureTimeSchema.optional() })
 
-export const host = z.object({
+export const hostStatusSchema = z.object({
   name: z.string(),
   address: z.string(),
   cluster: z.string(),
@@ -46,7 +46,7 @@ export const host = z.object({
   failures: z.int().describe('the number of consecutive checks without a response'),
   failureThreshold: z.int(),
   lastLife: pastTimeSchema.optional(),
-  probes: z.array(probe),
+  probes: z.array(probeStatusSchema),
   outage: z
     .object({
       id: z.string(),
@@ -93,35 +93,35 @@ export const host = z.object({
     ),
   runsHere: z.boolean(),
   watchedOnly: z.boolean().describe('true if the host has no power device'),
-  outlets: z.array(outlet),
+  outlets: z.array(outletSchema),
   holds: z.array(guardRefusalSchema).describe('the guards that currently block a power cycle'),
   heldSince: pastTimeSchema.optional(),
   next: nextStepSchema
     .optional()
     .describe('the next planned step; omitted if the host is healthy and nothing is pending'),
 })
-export type Host = z.infer<typeof host>
+export type Host = z.infer<typeof hostStatusSchema>
 
-export const hostReport = z.object({
-  host,
+export const hostReportSchema = z.object({
+  host: hostStatusSchema,
   sentence: z.string().optional().describe('a summary of the host’s state'),
   guards: z
     .array(guardRefusalSchema.extend({ holds: z.boolean() }))
     .describe('every guard that applies, whether or not it blocks a power cycle'),
-  operations: z.array(operation),
+  operations: z.array(powerOperationSchema),
   requests: z.array(powerRequestSchema),
 })
-export type HostReport = z.infer<typeof hostReport>
-export type Probe = z.infer<typeof probe>
+export type HostReport = z.infer<typeof hostReportSchema>
+export type Probe = z.infer<typeof probeStatusSchema>
 
 export const referenceTargetSchema = z.object({
   name: z.string(),
   address: z.string(),
   answers: z.boolean().nullable().describe('whether the reference target responds; null until it has been probed'),
-  probes: z.array(probe),
+  probes: z.array(probeStatusSchema),
 })
 
-export const status = z.object({
+export const statusResponse = z.object({
   version: z.string(),
   at: isoTimestampSchema,
   started: pastTimeSchema,
@@ -129,7 +129,7 @@ export const status = z.object({
   mode: z.enum(['dry-run', 'act']).describe('the mode in effect'),
   dryRunForced: z.string().optional().describe('why dry-run is in effect although the configured mode is `act`'),
   round: z.object({ number: z.int(), intervalMs: z.number(), started: pastTimeSchema.optional() }),
-  health,
+  health: healthSchema,
   pair: instancePairSchema
     .optional()
     .describe('the leader and the state of each instance; omitted for a standalone instance'),
@@ -146,12 +146,12 @@ export const status = z.object({
     .array(z.object({ code: z.enum(PROTECTION_GAP_CODES), sentence: z.string(), command: z.string() }))
     .optional()
     .describe('the remaining setup steps, each with the command to run'),
-  hosts: z.array(host),
+  hosts: z.array(hostStatusSchema),
   references: z.array(referenceTargetSchema),
-  devices: z.array(device),
-  otherOutlets: z.array(outlet).describe('outlets that are not assigned to a host'),
-  operations: z.array(operation).describe('power operations in progress'),
+  devices: z.array(deviceStatusSchema),
+  otherOutlets: z.array(outletSchema).describe('outlets that are not assigned to a host'),
+  operations: z.array(powerOperationSchema).describe('power operations in progress'),
   requests: z.array(powerRequestSchema).describe('active power requests'),
-  events: z.array(event).describe('the most recent events, oldest first'),
+  events: z.array(eventSchema).describe('the most recent events, oldest first'),
 })
-export type Status = z.infer<typeof status>
+export type Status = z.infer<typeof statusResponse>

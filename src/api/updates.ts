@@ -27,7 +27,7 @@ const guestPlacementSchema = z.object({
   sentence: z.string(),
 })
 
-const hostUpdate = z.object({
+const hostUpdateSchema = z.object({
   host: z.string(),
   step: z.enum(HOST_STEPS),
   since: pastTimeSchema.describe('when the step began'),
@@ -54,9 +54,9 @@ const hostUpdate = z.object({
     .describe('the host’s recovery test or load test, if the run includes one'),
   notes: messageListSchema,
 })
-export type HostUpdateResponse = z.infer<typeof hostUpdate>
+export type HostUpdateResponse = z.infer<typeof hostUpdateSchema>
 
-const updateRun = z.object({
+const updateRunSchema = z.object({
   id: z.string(),
   kind: z
     .enum(['update', 'recovery-test', 'load-test'])
@@ -75,11 +75,11 @@ const updateRun = z.object({
   ended: pastTimeSchema.optional(),
   leftMs: z.number().optional().describe('the remaining time, estimated from the hosts that have already finished'),
   leftovers: messageListSchema.describe('the temporary changes that an active run has not undone yet'),
-  hosts: z.array(hostUpdate).describe('the hosts, in update order'),
+  hosts: z.array(hostUpdateSchema).describe('the hosts, in update order'),
 })
-export type UpdateRunResponse = z.infer<typeof updateRun>
+export type UpdateRunResponse = z.infer<typeof updateRunSchema>
 
-const updates = z.object({
+const updatesResponse = z.object({
   schedule: z
     .object({
       hosts: z.array(z.string()).readonly(),
@@ -91,11 +91,11 @@ const updates = z.object({
     })
     .optional()
     .describe('the update schedule; omitted if updates are not configured'),
-  run: updateRun.optional().describe('the active run, or the most recent one if none is active'),
+  run: updateRunSchema.optional().describe('the active run, or the most recent one if none is active'),
 })
-export type Updates = z.infer<typeof updates>
+export type UpdatesResponse = z.infer<typeof updatesResponse>
 
-const updatePlan = z.object({
+const updatePlanSchema = z.object({
   securityOnly: z.boolean(),
   startsInMs: z.number(),
   takesMs: z.number().describe('a rough estimate of the total duration'),
@@ -122,27 +122,27 @@ const updatePlan = z.object({
     )
     .readonly(),
 })
-export type UpdatePlan = z.infer<typeof updatePlan>
+export type UpdatePlan = z.infer<typeof updatePlanSchema>
 
-const skipWindowFlag = z.boolean().optional().describe('do not wait for an update window')
+const skipWindowSchema = z.boolean().optional().describe('do not wait for an update window')
 
-export const updateOptions = z.strictObject({
+export const updateOptionsSchema = z.strictObject({
   only: z.array(singleLineString(255)).min(1).max(1000).optional().describe('default: every host'),
   securityOnly: z.boolean().optional().describe('default: as configured'),
-  now: skipWindowFlag,
+  now: skipWindowSchema,
 })
 
-export const UPDATE_REQUESTS = {
-  run: updateOptions.extend({ by: callerNameSchema }),
+export const UPDATE_REQUEST_SCHEMAS = {
+  run: updateOptionsSchema.extend({ by: callerNameSchema }),
   pause: z.strictObject({ by: callerNameSchema }),
-  resume: z.strictObject({ by: callerNameSchema, now: skipWindowFlag }),
+  resume: z.strictObject({ by: callerNameSchema, now: skipWindowSchema }),
   abort: z.strictObject({
     by: callerNameSchema,
     force: z.boolean().optional().describe('abort the run immediately without undoing its changes'),
   }),
 }
 
-export const proofOptions = z.strictObject({
+export const recoveryTestOptionsSchema = z.strictObject({
   host: singleLineString(255),
   byLoad: z
     .boolean()
@@ -157,9 +157,9 @@ export const proofOptions = z.strictObject({
     .optional()
     .describe('turn off an unverified outlet, accepting that another machine may lose power'),
 })
-export const proofRequest = proofOptions.extend({ by: callerNameSchema })
+export const recoveryTestRequest = recoveryTestOptionsSchema.extend({ by: callerNameSchema })
 
-const proofPlan = z.object({
+const recoveryTestPlanSchema = z.object({
   kind: z.enum(['recovery-test', 'load-test']),
   host: z.string(),
   objections: updateBlockersSchema.describe(
@@ -170,19 +170,19 @@ const proofPlan = z.object({
   steps: messageListSchema,
   takesMs: z.number().describe('a rough estimate of the total duration'),
 })
-export type ProofPlanResponse = z.infer<typeof proofPlan>
+export type RecoveryTestPlanResponse = z.infer<typeof recoveryTestPlanSchema>
 
 const updateOrderResponse = z.object({ ok: z.boolean(), code: z.string(), sentence: z.string() })
 
-const orderRoute = (order: keyof typeof UPDATE_REQUESTS, says: string) =>
+const defineOrderRoute = (order: keyof typeof UPDATE_REQUEST_SCHEMAS, description: string) =>
   ({
     method: 'POST',
     path: `/api/v1/updates/${order}`,
     on: 'socket',
-    says,
-    body: UPDATE_REQUESTS[order],
+    says: description,
+    body: UPDATE_REQUEST_SCHEMAS[order],
     answer: updateOrderResponse,
-    noWith: 409,
+    refusalStatus: 409,
   }) as const
 
 export const UPDATE_ROUTES = {
@@ -191,45 +191,45 @@ export const UPDATE_ROUTES = {
     path: '/api/v1/updates',
     on: 'both',
     says: 'The schedule of rolling host updates, and the active or most recent run.',
-    answer: updates,
+    answer: updatesResponse,
   },
   updateHistory: {
     method: 'GET',
     path: '/api/v1/updates/history',
     on: 'both',
     says: 'Recent rolling updates, newest first.',
-    answer: z.object({ runs: z.array(updateRun) }),
+    answer: z.object({ runs: z.array(updateRunSchema) }),
   },
   planUpdate: {
     method: 'POST',
     path: '/api/v1/updates/plan',
     on: 'socket',
     says: 'Shows what a rolling update would do, and what would block it. Runs `apt-get update` on the hosts, which may take minutes.',
-    body: updateOptions,
-    answer: updatePlan,
+    body: updateOptionsSchema,
+    answer: updatePlanSchema,
   },
   planProof: {
     method: 'POST',
     path: '/api/v1/recovery-tests/plan',
     on: 'socket',
     says: 'Shows what a recovery test of a host would do, and what would block it, without changing anything.',
-    body: proofOptions,
-    answer: proofPlan,
+    body: recoveryTestOptionsSchema,
+    answer: recoveryTestPlanSchema,
   },
   runProof: {
     method: 'POST',
     path: '/api/v1/recovery-tests/run',
     on: 'socket',
     says: 'Moves the guests off a host, power-cycles it and moves them back. Use the update endpoints to monitor, pause or abort the test.',
-    body: proofRequest,
+    body: recoveryTestRequest,
     answer: updateOrderResponse,
-    noWith: 409,
+    refusalStatus: 409,
   },
-  runUpdate: orderRoute('run', 'Starts a rolling update.'),
-  pauseUpdate: orderRoute(
+  runUpdate: defineOrderRoute('run', 'Starts a rolling update.'),
+  pauseUpdate: defineOrderRoute(
     'pause',
     'Pauses the update. A migration, upgrade or reboot that is already in progress will be allowed to finish.',
   ),
-  resumeUpdate: orderRoute('resume', 'Resumes a paused or stopped update.'),
-  abortUpdate: orderRoute('abort', 'Puts the current host back into service and aborts the update.'),
+  resumeUpdate: defineOrderRoute('resume', 'Resumes a paused or stopped update.'),
+  abortUpdate: defineOrderRoute('abort', 'Puts the current host back into service and aborts the update.'),
 } as const satisfies Record<string, Route>

@@ -63,14 +63,14 @@ export const upsSetRequest = z.strictObject({
   variable: z.string().regex(/^[\w.-]{1,128}$/, 'expected a variable such as battery.charge.low'),
   value: z.string().max(256),
 })
-export const upsForceRequest = z.strictObject({ ups: z.string().min(1) })
+export const forcedShutdownRequest = z.strictObject({ ups: z.string().min(1) })
 
-export const rehearsalResultSchema = z.object({
+export const planCheckResultSchema = z.object({
   about: z.string().describe('the UPS, cluster or host that was checked'),
   result: z.enum(['ok', 'hint', 'failed']),
   sentence: z.string(),
 })
-export type RehearsalCheckResult = z.infer<typeof rehearsalResultSchema>
+export type PlanCheckResponse = z.infer<typeof planCheckResultSchema>
 
 export const UPS_ROUTES = {
   ups: {
@@ -92,7 +92,7 @@ export const UPS_ROUTES = {
     path: '/api/v1/ups/rehearse',
     on: 'socket',
     says: 'Checks access to every UPS, API, shell and power device that the power failure plan needs, without changing anything.',
-    answer: z.object({ parts: z.array(rehearsalResultSchema) }),
+    answer: z.object({ parts: z.array(planCheckResultSchema) }),
   },
   upsCommands: {
     method: 'GET',
@@ -101,7 +101,7 @@ export const UPS_ROUTES = {
     says: 'Lists the NUT instant commands that a UPS supports.',
     query: upsCommandsQuery,
     answer: upsCommandResponse.extend({ commands: z.array(z.string()) }),
-    noWith: 409,
+    refusalStatus: 409,
   },
   upsCommand: {
     method: 'POST',
@@ -110,7 +110,7 @@ export const UPS_ROUTES = {
     says: 'Runs a command on a UPS, such as a battery test, and waits for the UPS driver to accept it.',
     body: upsCommandRequest,
     answer: upsCommandResponse,
-    noWith: 409,
+    refusalStatus: 409,
   },
   upsSet: {
     method: 'POST',
@@ -119,15 +119,15 @@ export const UPS_ROUTES = {
     says: 'Sets a UPS variable and waits for the UPS driver to accept the value.',
     body: upsSetRequest,
     answer: upsCommandResponse,
-    noWith: 409,
+    refusalStatus: 409,
   },
   upsForce: {
     method: 'POST',
     path: '/api/v1/ups/fsd',
     on: 'socket',
     says: 'Sets the forced shutdown (FSD) flag of a UPS in upsd. Every system that monitors the UPS will shut down immediately, even on mains power.',
-    body: upsForceRequest,
+    body: forcedShutdownRequest,
     answer: upsCommandResponse,
-    noWith: 409,
+    refusalStatus: 409,
   },
 } as const satisfies Record<string, Route>

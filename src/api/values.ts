@@ -26,15 +26,16 @@ export const callerNameSchema = z
   .string()
   .regex(/^[\w.:@-]{1,64}$/, 'expected 1 to 64 letters, digits or the characters . : @ _ -')
 
-const ONE_LINE = /^\P{Cc}*$/u
-const ONE_LINE_EXPECTED = 'expected a single line of text'
+const SINGLE_LINE_PATTERN = /^\P{Cc}*$/u
+const SINGLE_LINE_MESSAGE = 'expected a single line of text'
 
 /**
  * Returns a schema for one line of text. Control characters are rejected, because they would end up in tables and logs.
  */
-export const singleLineString = (max: number) => z.string().min(1).max(max).regex(ONE_LINE, ONE_LINE_EXPECTED)
+export const singleLineString = (max: number) =>
+  z.string().min(1).max(max).regex(SINGLE_LINE_PATTERN, SINGLE_LINE_MESSAGE)
 
-export const comment = z.string().max(500).regex(ONE_LINE, ONE_LINE_EXPECTED).default('')
+export const commentSchema = z.string().max(500).regex(SINGLE_LINE_PATTERN, SINGLE_LINE_MESSAGE).default('')
 
 export const durationMsSchema = z
   .int()

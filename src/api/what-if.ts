@@ -2,13 +2,13 @@ import { z } from 'zod'
 import { GUEST_OUTCOMES, RECOVERY_OUTCOMES, WHAT_IF_SEVERITIES, WHAT_IF_TOPICS } from '../core/what-if/types.ts'
 import type { Route } from './route.ts'
 
-const severity = z.enum(WHAT_IF_SEVERITIES)
+const severitySchema = z.enum(WHAT_IF_SEVERITIES)
 
-export const whatIf = z.object({
+export const whatIfSchema = z.object({
   host: z.string(),
-  severity: severity.describe('the highest severity in `lines`'),
+  severity: severitySchema.describe('the highest severity in `lines`'),
   summary: z.string().describe('a one-line summary for use in host lists'),
-  lines: z.array(z.object({ topic: z.enum(WHAT_IF_TOPICS), severity, sentence: z.string() })),
+  lines: z.array(z.object({ topic: z.enum(WHAT_IF_TOPICS), severity: severitySchema, sentence: z.string() })),
   unseen: z.array(z.string()).describe('information that was unavailable for the prediction'),
   recovery: z.object({
     outcome: z.enum(RECOVERY_OUTCOMES),
@@ -47,7 +47,7 @@ export const whatIf = z.object({
     }),
   ),
 })
-export type WhatIf = z.infer<typeof whatIf>
+export type WhatIfResponse = z.infer<typeof whatIfSchema>
 
 export const whatIfQuery = z.strictObject({
   fresh: z
@@ -66,7 +66,7 @@ export const WHAT_IF_ROUTES = {
     on: 'socket',
     says: 'Predicts what would happen if each host failed now, with the most severe results first. Nothing is changed.',
     query: whatIfQuery,
-    answer: z.object({ hosts: z.array(whatIf) }),
+    answer: z.object({ hosts: z.array(whatIfSchema) }),
   },
   whatIf: {
     method: 'GET',
@@ -74,6 +74,6 @@ export const WHAT_IF_ROUTES = {
     on: 'socket',
     says: 'Predicts what would happen to a host, its cluster and its guests if it failed now. Nothing is changed.',
     query: whatIfQuery,
-    answer: whatIf,
+    answer: whatIfSchema,
   },
 } as const satisfies Record<string, Route>

@@ -4,33 +4,33 @@ import { toPolicy } from '../config/policy.ts'
 import { REFERENCE_PREFIX } from '../core/evidence/observe.ts'
 import type { Result } from '../core/result.ts'
 import type { Policy, ReferencePolicy, WakeOnLan } from '../core/state/policy.ts'
-import { ProbeRounds, type RoundTarget } from '../engine/probe-rounds.ts'
+import { RoundProber, type RoundTarget } from '../engine/probe-rounds.ts'
 import type { Clock } from '../ports/clock.ts'
 import { OFF_SEND_DEADLINE_MS, type PowerDevice } from '../ports/power-device.ts'
 import type { Probe } from '../ports/probe.ts'
-import { ownAddresses } from './configuration/surroundings.ts'
+import { listLocalAddresses } from './configuration/machine-facts.ts'
 import { defaultGateway } from './default-gateway.ts'
 import { lookUpDriver, REGISTRIES } from './registry.ts'
 
 export type DaemonComponents = {
   readonly policy: Policy
-  readonly probing: ProbeRounds
+  readonly probing: RoundProber
   readonly devices: readonly PowerDevice[]
   /** Sends a Wake-on-LAN packet. It is undefined if no host has `wakeOnLan` and no UPS is configured. */
-  readonly wakeOnLan?: (to: WakeOnLan) => Promise<Result>
+  readonly wakeOnLan?: (target: WakeOnLan) => Promise<Result>
   readonly configuration: Configuration
 }
 
 /** Creates the policy, probes and power devices for a configuration, without using them yet. */
 export async function createComponents(configuration: Configuration, clock: Clock): Promise<DaemonComponents> {
-  const referenced = withGatewayReference(configuration)
-  const policy = scaleTimeouts(toPolicy(referenced, ownAddresses()), clock)
-  const isConfigured = referenced === configuration
-  const targets = probeTargetsOf(referenced)
+  const effectiveConfiguration = withGatewayReference(configuration)
+  const policy = scaleTimeouts(toPolicy(effectiveConfiguration, listLocalAddresses()), clock)
+  const isUnchanged = effectiveConfiguration === configuration
+  const targets = listProbeTargets(effectiveConfiguration)
   const [devices, probes] = await Promise.all([createDevices(configuration), createProbes(targets)])
   return {
-    policy: isConfigured ? policy : { ...policy, references: policy.references.map(markAsFallbackReference) },
-    probing: new ProbeRounds({ targets, probes, clock, vantage: 'here' }),
+    policy: isUnchanged ? policy : { ...policy, references: policy.references.map(markAsFallbackReference) },
+    probing: new RoundProber({ targets, probes, clock, vantage: 'here' }),
     devices,
     wakeOnLan: await loadWakeOnLan(configuration),
     configuration,
@@ -65,7 +65,7 @@ function scaleTimeouts(policy: Policy, clock: Clock): Policy {
   return { ...policy, devices, offLeavesWithinMs: OFF_SEND_DEADLINE_MS * clock.pace }
 }
 
-export function probeTargetsOf({ hosts, references }: Configuration): RoundTarget[] {
+export function listProbeTargets({ hosts, references }: Configuration): RoundTarget[] {
   return [
     ...hosts.flatMap(({ name, address, channels }) => channels.map((probe) => toProbeTarget(name, address, probe))),
     ...references.flatMap(({ name, address, channels }) =>
@@ -74,9 +74,9 @@ export function probeTargetsOf({ hosts, references }: Configuration): RoundTarge
   ]
 }
 
-function toProbeTarget(of: string, address: string, probe: ProbeConfiguration): RoundTarget {
+function toProbeTarget(owner: string, address: string, probe: ProbeConfiguration): RoundTarget {
   const { name, kind, settings, proves } = probe
-  return { of, name, kind, address, settings, proves }
+  return { of: owner, name, kind, address, settings, proves }
 }
 
 const markAsFallbackReference = (reference: ReferencePolicy): ReferencePolicy => ({ ...reference, standsIn: true })

@@ -5,12 +5,12 @@ import { toStoredBreadcrumb } from '../core/state/stored-names.ts'
 import type { Input, State } from '../core/state/types.ts'
 import type { Clock } from '../ports/clock.ts'
 import { openBreadcrumbFolder } from '../store/breadcrumbs.ts'
-import { breadcrumb, removeDirectory, temporaryDirectory } from '../store/samples.ts'
+import { createStoreTempDirectory, removeDirectory, sampleBreadcrumb } from '../store/samples.ts'
 import { BreadcrumbRecovery } from './breadcrumb-recovery.ts'
 
 let directory: string
 beforeEach(() => {
-  directory = temporaryDirectory()
+  directory = createStoreTempDirectory()
   mkdirSync(join(directory, 'breadcrumbs'))
 })
 afterEach(() => removeDirectory(directory))
@@ -18,7 +18,7 @@ afterEach(() => removeDirectory(directory))
 /** Writes breadcrumbs directly, without the fsync that real ones use. */
 function leave(count: number, part: (index: number) => object): void {
   for (let index = 0; index < count; index++) {
-    const left = breadcrumb({ operation: `cycle-${index}`, outlet: `${index}`, ...part(index) })
+    const left = sampleBreadcrumb({ operation: `cycle-${index}`, outlet: `${index}`, ...part(index) })
     writeFileSync(join(directory, 'breadcrumbs', `i-cycle-${index}.x.json`), JSON.stringify(toStoredBreadcrumb(left)))
   }
 }
@@ -43,7 +43,7 @@ function opened({ payable = () => true }: { payable?: (outlet: string) => boolea
     } as unknown as Clock,
     state: () => state,
     note: (_code, sentence) => notes.push(sentence),
-    feed(input) {
+    dispatch(input) {
       events.push(input as Found)
       for (const { operation, outlet } of (input as Found).breadcrumbs) {
         if (!payable(outlet)) operations[operation] = { request: { id: `breadcrumb:${operation}` } }

@@ -22,11 +22,11 @@ const BATCH_PAUSE_MS = 250
 const MAX_BATCH_WAIT_MS = 30_000
 const MAX_LISTED_NAMES = 8
 
-type BreadcrumbRecoveryParts = {
+type BreadcrumbRecoveryDeps = {
   readonly breadcrumbs: BreadcrumbFolder
   readonly clock: Clock
   readonly state: () => State
-  readonly feed: (input: Input) => void
+  readonly dispatch: (input: Input) => void
   readonly note: (code: EventCode, sentence: string) => void
 }
 
@@ -44,7 +44,7 @@ type PendingBreadcrumb = {
 
 /** Turns on every outlet that an earlier process turned off and left off, however many there are. */
 export class BreadcrumbRecovery {
-  readonly #parts: BreadcrumbRecoveryParts
+  readonly #deps: BreadcrumbRecoveryDeps
   readonly #closing = new AbortController()
   /**
    * The breadcrumb files (records of outlets left off) that are still to be processed, with the next one at the end of
@@ -56,8 +56,8 @@ export class BreadcrumbRecovery {
   #unreadFiles: readonly string[] = []
   #unreadableFiles: readonly string[] = []
 
-  constructor(parts: BreadcrumbRecoveryParts) {
-    this.#parts = parts
+  constructor(deps: BreadcrumbRecoveryDeps) {
+    this.#deps = deps
   }
 
   /**
@@ -65,14 +65,14 @@ export class BreadcrumbRecovery {
    * none, and `run` processes them later.
    */
   begin(): StartupBreadcrumbs {
-    const { breadcrumbs } = this.#parts
+    const { breadcrumbs } = this.#deps
     const names = breadcrumbs.names()
     if (names.length > MAX_STARTUP_BREADCRUMBS) {
       this.#unreadFiles = names
       this.#pendingCountByDevice = undefined
       return { breadcrumbs: [], unreadBreadcrumbs: { lastId: breadcrumbs.lastId(names) } }
     }
-    const { marks: found, unreadable } = breadcrumbs.list()
+    const { breadcrumbs: found, unreadable } = breadcrumbs.list()
     this.#unreadableFiles = unreadable
     return { breadcrumbs: found.toSorted((a, b) => a.offAtWallMs - b.offAtWallMs).map(toFoundBreadcrumb) }
   }
@@ -96,7 +96,7 @@ export class BreadcrumbRecovery {
         stalledMs = 0
         this.#restoreNextBatch()
       } else stalledMs += BATCH_PAUSE_MS
-      await this.#parts.clock.sleep(BATCH_PAUSE_MS, signal)
+      await this.#deps.clock.sleep(BATCH_PAUSE_MS, signal)
     }
   }
 
@@ -106,11 +106,11 @@ export class BreadcrumbRecovery {
 
   /** Reads and sorts all breadcrumbs. Configured outlets come first, and within each group the oldest comes first. */
   async #readAll(): Promise<void> {
-    const { breadcrumbs, clock, state } = this.#parts
+    const { breadcrumbs, clock, state } = this.#deps
     const { devices } = state().policy
-    const configured = new Set(devices.map(({ name }) => name))
+    const configuredDevices = new Set(devices.map(({ name }) => name))
     const outlets = new Set(devices.flatMap(({ name, outlets }) => outlets.map(({ outlet }) => keyOf(name, outlet))))
-    const waiting: PendingBreadcrumb[] = []
+    const pending: PendingBreadcrumb[] = []
     const unreadable: string[] = []
     const orphans: string[] = []
     for (const [index, name] of this.#unreadFiles.entries()) {
@@ -118,58 +118,58 @@ export class BreadcrumbRecovery {
       if (this.#closing.signal.aborted) return
       const breadcrumb = breadcrumbs.read(name)
       if (breadcrumb === undefined) unreadable.push(name)
-      else if (!configured.has(breadcrumb.device)) orphans.push(keyOf(breadcrumb.device, breadcrumb.outlet))
+      else if (!configuredDevices.has(breadcrumb.device)) orphans.push(keyOf(breadcrumb.device, breadcrumb.outlet))
       else {
         const { device, outlet, offAtWallMs } = breadcrumb
-        waiting.push({ name, device, offAtWallMs, isKnown: outlets.has(keyOf(device, outlet)) })
+        pending.push({ name, device, offAtWallMs, isKnown: outlets.has(keyOf(device, outlet)) })
       }
     }
-    waiting.sort((a, b) => Number(a.isKnown) - Number(b.isKnown) || b.offAtWallMs - a.offAtWallMs)
-    this.#pendingBreadcrumbs = waiting
+    pending.sort((a, b) => Number(a.isKnown) - Number(b.isKnown) || b.offAtWallMs - a.offAtWallMs)
+    this.#pendingBreadcrumbs = pending
     this.#unreadFiles = []
     this.#pendingCountByDevice = new Map()
-    for (const { device } of waiting)
+    for (const { device } of pending)
       this.#pendingCountByDevice.set(device, (this.#pendingCountByDevice.get(device) ?? 0) + 1)
-    this.#parts.feed({ kind: 'marks-found', breadcrumbs: [] })
+    this.#deps.dispatch({ kind: 'marks-found', breadcrumbs: [] })
     this.#reportUnrecoverable(unreadable, orphans)
   }
 
   #restoreNextBatch(): void {
     const next = this.#pendingBreadcrumbs.splice(-RESTORE_BATCH_SIZE).reverse()
-    const found = next.flatMap(({ name }) => this.#parts.breadcrumbs.read(name) ?? [])
-    this.#parts.feed({ kind: 'marks-found', breadcrumbs: found.map(toFoundBreadcrumb) })
+    const found = next.flatMap(({ name }) => this.#deps.breadcrumbs.read(name) ?? [])
+    this.#deps.dispatch({ kind: 'marks-found', breadcrumbs: found.map(toFoundBreadcrumb) })
     for (const { device } of next)
       this.#pendingCountByDevice?.set(device, (this.#pendingCountByDevice.get(device) ?? 1) - 1)
   }
 
   #inFlightCount(): number {
-    return Object.values(this.#parts.state().operations).filter(({ request }) => request.id.startsWith('breadcrumb:'))
+    return Object.values(this.#deps.state().operations).filter(({ request }) => request.id.startsWith('breadcrumb:'))
       .length
   }
 
   #reportUnrecoverable(unreadable: readonly string[], orphans: readonly string[]): void {
-    const sentences: string[] = []
+    const messages: string[] = []
     if (unreadable.length > 0) {
       const count = unreadable.length === 1 ? '1 outlet recovery file' : `${unreadable.length} outlet recovery files`
-      sentences.push(
-        `${count} cannot be read: ${abbreviateList(unreadable)}. An outlet that the watchdog turned off may still be off. Check that all your equipment has power, then remove the unreadable files from ${this.#parts.breadcrumbs.folder}.`,
+      messages.push(
+        `${count} cannot be read: ${abbreviateList(unreadable)}. An outlet that the watchdog turned off may still be off. Check that all your equipment has power, then remove the unreadable files from ${this.#deps.breadcrumbs.folder}.`,
       )
     }
     if (orphans.length > 0) {
       const count = orphans.length === 1 ? '1 outlet' : `${orphans.length} outlets`
-      sentences.push(
-        `The watchdog turned off ${count} whose device is no longer configured: ${abbreviateList(orphans)}. Restore power manually, then remove the corresponding files from ${this.#parts.breadcrumbs.folder}.`,
+      messages.push(
+        `The watchdog turned off ${count} whose device is no longer configured: ${abbreviateList(orphans)}. Restore power manually, then remove the corresponding files from ${this.#deps.breadcrumbs.folder}.`,
       )
     }
-    if (sentences.length > 0) this.#parts.note('breadcrumb-orphaned', sentences.join(' '))
+    if (messages.length > 0) this.#deps.note('breadcrumb-orphaned', messages.join(' '))
   }
 }
 
 const keyOf = (device: string, outlet: string) => outletKey({ device, outlet })
 
 function abbreviateList(names: readonly string[]): string {
-  const more = names.length > MAX_LISTED_NAMES ? ` and ${names.length - MAX_LISTED_NAMES} more` : ''
-  return `${names.slice(0, MAX_LISTED_NAMES).join(', ')}${more}`
+  const overflowSuffix = names.length > MAX_LISTED_NAMES ? ` and ${names.length - MAX_LISTED_NAMES} more` : ''
+  return `${names.slice(0, MAX_LISTED_NAMES).join(', ')}${overflowSuffix}`
 }
 
 function toFoundBreadcrumb({ offAtWallMs, bootId, offAtMonoMs, ...breadcrumb }: Breadcrumb): FoundBreadcrumb {

@@ -7,13 +7,13 @@ import type { Configuration } from '../config/configuration.ts'
 import { DEFAULT_ALERTING, DEFAULT_POLICY } from '../config/testing/defaults.ts'
 import type { Policy } from '../core/state/policy.ts'
 import type { Event } from '../core/state/types.ts'
-import { ProbeRounds } from '../engine/probe-rounds.ts'
+import { RoundProber } from '../engine/probe-rounds.ts'
 import type { OutletReading, PowerDevice } from '../ports/power-device.ts'
 import { openBreadcrumbFolder } from '../store/breadcrumbs.ts'
 import { openStore } from '../store/open.ts'
-import { breadcrumb } from '../store/samples.ts'
+import { sampleBreadcrumb } from '../store/samples.ts'
 import type { DaemonComponents } from './assemble.ts'
-import { type DaemonParts, RunningDaemon } from './daemon.ts'
+import { type DaemonDeps, RunningDaemon } from './daemon.ts'
 import { SystemClock } from './system-clock.ts'
 
 /** No notification channel is configured. */
@@ -77,19 +77,19 @@ class PromptStrip implements PowerDevice {
 
 const temporary = () => mkdtempSync(join(tmpdir(), 'watchdog-daemon-'))
 
-function daemonOn(strip: PowerDevice, part: Partial<DaemonParts> = {}, directory = temporary()): RunningDaemon {
+function daemonOn(strip: PowerDevice, part: Partial<DaemonDeps> = {}, directory = temporary()): RunningDaemon {
   const clock = new SystemClock()
   const opened = openStore({ directory, now: () => clock.now() })
   if (!opened.ok) throw new Error(opened.sentence)
-  const probing = new ProbeRounds({ targets: [], probes: {}, clock, vantage: 'here' })
-  const assembly: DaemonComponents = { policy: POLICY, probing, devices: [strip], configuration: NOTHING_ELSE }
+  const probing = new RoundProber({ targets: [], probes: {}, clock, vantage: 'here' })
+  const components: DaemonComponents = { policy: POLICY, probing, devices: [strip], configuration: NOTHING_ELSE }
   const daemon = new RunningDaemon({
     about: { version: '0', startedAt: clock.now(), pid: 1, configuration: 'test', stateDirectory: directory },
     clock,
     store: opened.store,
     breadcrumbs: openBreadcrumbFolder(directory),
-    assembly,
-    reassemble: async () => ({ ok: true, assembly, note: 'again' }),
+    components,
+    reloadComponents: async () => ({ ok: true, components, note: 'again' }),
     onFatal: () => {},
     log: () => {},
     ...part,
@@ -133,7 +133,7 @@ test('a listener that throws blocks neither the effects of an order nor its resp
 
 test('a reload that hits an internal error is rejected, and the watchdog keeps running', async () => {
   const daemon = daemonOn(new PromptStrip(), {
-    reassemble: () => {
+    reloadComponents: () => {
       throw new TypeError('clumsy')
     },
   })
@@ -148,7 +148,7 @@ test('hundreds of breadcrumbs are all processed while monitoring continues', asy
   const folder = join(directory, 'breadcrumbs')
   mkdirSync(folder)
   for (let index = 0; index < 120; index++) {
-    const left = breadcrumb({ operation: `cycle-${index}`, device: 'strip', outlet: '0', offAtWallMs: index })
+    const left = sampleBreadcrumb({ operation: `cycle-${index}`, device: 'strip', outlet: '0', offAtWallMs: index })
     writeFileSync(join(folder, `i-cycle-${index}.x.json`), JSON.stringify(left))
   }
   const strip = new PromptStrip()

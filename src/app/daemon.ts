@@ -2,20 +2,20 @@ import type { Configuration } from '../config/configuration.ts'
 import type { AuditFinding } from '../core/audit/types.ts'
 import type { EventCode } from '../core/codes.ts'
 import type { ImageCheck } from '../core/images/types.ts'
-import { toExportedSituation } from '../core/plan/situation.ts'
-import { type ProtectionGap, protectionGaps } from '../core/protection.ts'
+import { toExportedSituation } from '../core/plan/snapshot.ts'
+import { listProtectionGaps, type ProtectionGap } from '../core/protection.ts'
 import { explainHost } from '../core/recovery/explain.ts'
 import type { Result } from '../core/result.ts'
 import { initialState } from '../core/state/initial.ts'
 import type { Event, OperatorRequest, State } from '../core/state/types.ts'
-import type { At } from '../core/time.ts'
+import type { Instant } from '../core/time.ts'
 import type { AlertPath } from '../engine/alerting/alert-path.ts'
 import { DeviceChecks } from '../engine/device-checks.ts'
 import { DeviceQueues } from '../engine/device-queues.ts'
 import { Engine } from '../engine/engine.ts'
 import { HostArchive } from '../engine/host-archive.ts'
 import { HostHistories } from '../engine/host-histories.ts'
-import { MAX_SKIPPED_ROUNDS, RoundScheduler } from '../engine/rounds.ts'
+import { MAX_SKIPPED_ROUNDS, RoundScheduler } from '../engine/round-scheduler.ts'
 import { currentClusters } from '../http/views/cluster-models.ts'
 import type { ReportedHealth, WebhookAuth } from '../ports/alerting.ts'
 import type { Clock } from '../ports/clock.ts'
@@ -27,8 +27,8 @@ import type {
   DaemonInfo,
   EventQuery,
   HostExplanation,
-  ProbeStat,
-  ReloadAnswer,
+  ProbeStats,
+  ReloadResult,
   StoredEvent,
   WhatIfRequest,
 } from '../ports/daemon.ts'
@@ -38,8 +38,8 @@ import type { NodeWatchdogs } from '../ports/node-watchdog.ts'
 import type { PairControl } from '../ports/pair.ts'
 import type { Patching, PatchRuns } from '../ports/patching.ts'
 import type { PowerDevice } from '../ports/power-device.ts'
-import type { RebootsAnswer } from '../ports/reboots.ts'
-import type { OrderAnswer, UpdatesControl } from '../ports/updates.ts'
+import type { RebootListResult } from '../ports/reboots.ts'
+import type { OrderResponse, UpdatesControl } from '../ports/updates.ts'
 import type { UpsControl } from '../ports/ups.ts'
 import type { BreadcrumbFolder } from '../store/breadcrumbs.ts'
 import { JournalWithReserve } from '../store/order-reserve.ts'
@@ -49,38 +49,38 @@ import type { DaemonComponents } from './assemble.ts'
 import { BreadcrumbRecovery } from './breadcrumb-recovery.ts'
 import { OptionalServices } from './optional-services.ts'
 import type { PairService } from './pair/pair-service.ts'
-import type { ClientsParts } from './proxmox/clients.ts'
+import type { ClusterClientsDeps } from './proxmox/clients.ts'
 
-export type DaemonParts = {
+export type DaemonDeps = {
   readonly about: DaemonInfo
   readonly clock: Clock
   readonly store: Store
   readonly breadcrumbs: BreadcrumbFolder
-  readonly assembly: DaemonComponents
-  readonly nodeAccess?: ClientsParts['nodeAccess']
+  readonly components: DaemonComponents
+  readonly nodeAccess?: ClusterClientsDeps['nodeAccess']
   /** The class for multi-instance operation, which is imported only if `pair` is configured. */
   readonly PairService?: typeof PairService
   /** Reads the configuration again, and returns either the new components or the reason for rejecting it. */
-  readonly reassemble: (signal: AbortSignal) => Promise<ReloadedComponents>
+  readonly reloadComponents: (signal: AbortSignal) => Promise<ReloadedComponents>
   /** Called when the process must exit so that its supervisor restarts it. */
   readonly onFatal: (sentence: string) => void
   readonly log: (level: 'info' | 'warn' | 'error', sentence: string) => void
 }
 
-export type ReloadedComponents = Result<{ assembly: DaemonComponents; recordApplied: () => ReloadAnswer }>
+export type ReloadedComponents = Result<{ components: DaemonComponents; recordApplied: () => ReloadResult }>
 
 type PreparedReload = Result<{
-  assembly: DaemonComponents
-  recordApplied: () => ReloadAnswer
+  components: DaemonComponents
+  recordApplied: () => ReloadResult
   senders: AlertSenders
-  useServices: () => Promise<void>
+  activateServices: () => Promise<void>
 }>
 
 /**
  * At startup, loading the other services is delayed by up to this long, so that pending power commands are sent first.
  */
 const STARTUP_COMMAND_WAIT_MS = 1_000
-const PRUNE_EVERY_MS = 60_000
+const PRUNE_INTERVAL_MS = 60_000
 const MAX_EVENTS = 10_000
 const MAX_FIRING_ALERTS = 10_000
 
@@ -89,7 +89,7 @@ export class RunningDaemon implements Daemon {
   readonly about: DaemonInfo
   readonly histories = new HostHistories()
   readonly archive: HostArchive
-  readonly #parts: DaemonParts
+  readonly #deps: DaemonDeps
   readonly #engine: Engine
   readonly #probeRounds: RoundScheduler
   readonly #deviceChecks: DeviceChecks
@@ -110,32 +110,32 @@ export class RunningDaemon implements Daemon {
   #pruneTimer: NodeJS.Timeout | undefined
   readonly #stopping = new AbortController()
   #currentReload: Promise<unknown> = Promise.resolve()
-  #nextReload: Promise<ReloadAnswer> | undefined
+  #nextReload: Promise<ReloadResult> | undefined
   readonly #servicesLoaded = Promise.withResolvers<void>()
   #backgroundLoops: Promise<unknown> = Promise.resolve()
 
-  constructor(parts: DaemonParts) {
-    const { clock, store, breadcrumbs, assembly } = parts
-    this.about = parts.about
+  constructor(deps: DaemonDeps) {
+    const { clock, store, breadcrumbs, components } = deps
+    this.about = deps.about
     this.archive = new HostArchive(store.hostDays)
-    this.#parts = parts
-    this.#probing = assembly.probing
-    this.#wakeOnLan = assembly.wakeOnLan
-    this.#configuration = assembly.configuration
-    this.#deviceQueues = new DeviceQueues(assembly.devices, clock)
+    this.#deps = deps
+    this.#probing = components.probing
+    this.#wakeOnLan = components.wakeOnLan
+    this.#configuration = components.configuration
+    this.#deviceQueues = new DeviceQueues(components.devices, clock)
     this.#pairService = this.#createPair()
-    const journal = new JournalWithReserve(store, parts.about.stateDirectory)
+    const journal = new JournalWithReserve(store, deps.about.stateDirectory)
     this.#engine = new Engine({
       leadership: this.#pairService?.pair,
       clock,
       journal,
       breadcrumbs,
-      probing: assembly.probing,
+      probing: components.probing,
       queues: this.#deviceQueues,
-      wakeOnLan: (to) => this.#wakeOnLan?.(to),
+      wakeOnLan: (target) => this.#wakeOnLan?.(target),
       actions: { run: (action) => this.loaded.then(() => this.#services.run(action)) },
       updates: () => this.#services.updates,
-      state: initialState(journal.load(), assembly.policy, clock.now()),
+      state: initialState(journal.load(), components.policy, clock.now()),
       onEvents: (event) => this.#publish(event),
       onIncoming: (incoming, committed) => {
         if (this.#alertService !== undefined) this.#alertService.take(incoming, committed)
@@ -146,24 +146,24 @@ export class RunningDaemon implements Daemon {
       {
         clock,
         tails: store.tails,
-        nodeAccess: parts.nodeAccess,
+        nodeAccess: deps.nodeAccess,
         gate: this.pair,
         store: store.alerts,
         alerting: () => this.#alerts.path.status(),
-        feed: (input) => this.#engine.feed(input),
+        dispatch: (input) => this.#engine.dispatch(input),
         write: (changes) => this.#engine.write(changes),
         state: () => this.#engine.state,
-        order: (order) => this.#engine.orderUpdate(order),
+        order: (order) => this.#engine.submitUpdateOrder(order),
         firing: () => this.#alerts.path.list({ status: 'firing', limit: MAX_FIRING_ALERTS }),
         eventsSince: (sinceWallMs) => this.events({ sinceWallMs, limit: MAX_EVENTS }),
-        log: parts.log,
+        log: deps.log,
       },
-      assembly.configuration,
+      components.configuration,
     )
     this.#probeRounds = new RoundScheduler(
       this.#engine,
       clock,
-      assembly.probing,
+      components.probing,
       (sentence, fatal) => this.#reportLateRound(sentence, fatal),
       () => {
         this.histories.record(this.#engine.state, this.probeStats())
@@ -174,7 +174,7 @@ export class RunningDaemon implements Daemon {
       breadcrumbs,
       clock,
       state: () => this.#engine.state,
-      feed: (input) => this.#engine.feed(input),
+      dispatch: (input) => this.#engine.dispatch(input),
       note: (code, sentence) => this.note(code, sentence),
     })
     this.#deviceChecks = new DeviceChecks(this.#engine, clock, this.#deviceQueues, (device) =>
@@ -183,8 +183,8 @@ export class RunningDaemon implements Daemon {
   }
 
   #createPair(): PairService | undefined {
-    const { PairService, clock, store, breadcrumbs, assembly, about, log } = this.#parts
-    const { configuration } = assembly
+    const { PairService, clock, store, breadcrumbs, components, about, log } = this.#deps
+    const { configuration } = components
     if (PairService === undefined || configuration.pair === undefined) return undefined
     return new PairService(configuration.pair, {
       clock,
@@ -196,9 +196,9 @@ export class RunningDaemon implements Daemon {
       queues: this.#deviceQueues,
       histories: this.histories,
       state: () => this.#engine.state,
-      feed: (input) => this.#engine.feed(input),
+      dispatch: (input) => this.#engine.dispatch(input),
       alerts: () => this.alerting,
-      onRole: () => this.#services.roleChanged(),
+      onRoleChange: () => this.#services.handleRoleChange(),
     })
   }
 
@@ -214,14 +214,14 @@ export class RunningDaemon implements Daemon {
     this.#engine.start(breadcrumbs, storeLost, unreadBreadcrumbs)
     // Starting the engine creates a power operation for each outlet that was left off. This input makes the engine send
     // the first command of each operation before anything else runs.
-    this.#engine.feed({ kind: 'wake' })
+    this.#engine.dispatch({ kind: 'wake' })
     // Reloading and stopping both wait on this promise, so neither can run before the services have started.
     this.#currentReload = this.#startServices(storeLost)
     this.#backgroundLoops = this.#breadcrumbRecovery.run()
     this.#pruneTimer = setInterval(() => {
-      this.#parts.store.prune()
+      this.#deps.store.prune()
       this.archive.saveIfDue()
-    }, PRUNE_EVERY_MS)
+    }, PRUNE_INTERVAL_MS)
   }
 
   /**
@@ -244,29 +244,29 @@ export class RunningDaemon implements Daemon {
    * Imports and starts the alerting and optional services. A failed import is an internal error and ends the process.
    */
   async #startServices(storeLost: string | undefined): Promise<void> {
-    const { clock, store, assembly, log } = this.#parts
-    await this.#deviceQueues.commandsDone(AbortSignal.timeout(STARTUP_COMMAND_WAIT_MS))
-    const senders = await loadSenders(assembly.configuration.alerting, clock.pace)
+    const { clock, store, components, log } = this.#deps
+    await this.#deviceQueues.waitForCommands(AbortSignal.timeout(STARTUP_COMMAND_WAIT_MS))
+    const senders = await loadSenders(components.configuration.alerting, clock.pace)
     this.#alertService = new AlertService({
       clock,
       store: store.alerts,
-      configuration: assembly.configuration.alerting,
-      feed: (input) => this.#engine.feed(input),
+      configuration: components.configuration.alerting,
+      dispatch: (input) => this.#engine.dispatch(input),
       state: () => this.#engine.state,
-      health: () => ({ lostRounds: this.#probeRounds.health().lost, storeOk: this.#engine.storeOk }),
+      health: () => ({ missedProbeRounds: this.#probeRounds.health().lost, storeOk: this.#engine.storeOk }),
       senders,
-      reminds: (incident) => this.#pairService?.reminds(incident) ?? true,
+      shouldRemind: (incident) => this.#pairService?.shouldRemind(incident) ?? true,
       site: () => ({
         state: this.state(),
         now: clock.now(),
         clusters: currentClusters(this).map(({ model }) => model),
         lastReboot: (cluster, node) => this.#services.proxmox.lastReboot(cluster, node),
       }),
-      pageUrl: assembly.configuration.http.url,
+      pageUrl: components.configuration.http.url,
       log,
     })
     this.#alertService.start()
-    const useServices = await this.#services.prepare(assembly.configuration)
+    const useServices = await this.#services.prepare(components.configuration)
     // This call installs the services synchronously, so the API can use them without waiting for their sockets to open.
     const started = useServices()
     this.#servicesLoaded.resolve()
@@ -302,7 +302,7 @@ export class RunningDaemon implements Daemon {
   }
 
   /** Returns the authentication checks for incoming alerts under the current configuration. */
-  hookGate(): WebhookAuth {
+  webhookAuth(): WebhookAuth {
     return this.#alerts.gate()
   }
 
@@ -313,7 +313,7 @@ export class RunningDaemon implements Daemon {
 
   protectionGaps(): readonly ProtectionGap[] {
     const { proxmox, alerting } = this.#configuration
-    return protectionGaps(this.#engine.state, {
+    return listProtectionGaps(this.#engine.state, {
       hasProxmox: proxmox.length > 0,
       channelCount: alerting.channels.length,
       heartbeatCount: alerting.heartbeats.length,
@@ -372,7 +372,7 @@ export class RunningDaemon implements Daemon {
     return this.#services.ups.control
   }
 
-  async reboots(node: string, boot?: number): Promise<RebootsAnswer> {
+  async reboots(node: string, boot?: number): Promise<RebootListResult> {
     await this.loaded
     return this.#services.proxmox.reboots(node, boot)
   }
@@ -382,14 +382,14 @@ export class RunningDaemon implements Daemon {
   }
 
   note(code: EventCode, sentence: string): void {
-    this.#engine.feed({ kind: 'noted', code, sentence })
+    this.#engine.dispatch({ kind: 'noted', code, sentence })
   }
 
   state(): State {
     return this.#engine.state
   }
 
-  now(): At {
+  now(): Instant {
     return this.#engine.now()
   }
 
@@ -398,11 +398,11 @@ export class RunningDaemon implements Daemon {
   }
 
   events(query: EventQuery): readonly StoredEvent[] {
-    const outcome = this.#parts.store.events(query)
+    const outcome = this.#deps.store.events(query)
     return outcome.ok ? outcome.events.toReversed() : []
   }
 
-  order(order: OperatorRequest): Promise<OrderAnswer> {
+  order(order: OperatorRequest): Promise<OrderResponse> {
     return this.#engine.order(order)
   }
 
@@ -412,34 +412,34 @@ export class RunningDaemon implements Daemon {
     const reasons: string[] = []
     if (!this.#engine.storeOk) reasons.push('The state cannot be written.')
     if (lost > 0) reasons.push(lost === 1 ? 'A probe round was missed.' : `${lost} probe rounds in a row were missed.`)
-    const first = round !== undefined && round.round > 0
+    const hasFinishedRound = round !== undefined && round.round > 0
     const { intervalMs } = this.#engine.state.policy
     const sinceMs = round === undefined ? 0 : this.now().monoMs - round.at.monoMs
     if (sinceMs > MAX_SKIPPED_ROUNDS * intervalMs) reasons.push('No probe round has finished for three intervals.')
     const live = reasons.length === 0
-    if (!first) reasons.push('The first probe round has not finished yet.')
+    if (!hasFinishedRound) reasons.push('The first probe round has not finished yet.')
     return {
       live,
-      ready: live && first,
+      ready: live && hasFinishedRound,
       reasons,
       loopLagMs,
-      ...(first ? { lastRoundAt: round.at } : {}),
+      ...(hasFinishedRound ? { lastRoundAt: round.at } : {}),
       rounds,
       lateRounds,
     }
   }
 
   /** Reports whether probe rounds are still running. If they are not, the process must be restarted. */
-  roundsAreOnTime(): boolean {
+  isProbingOnSchedule(): boolean {
     return this.#probeRounds.health().lost < MAX_SKIPPED_ROUNDS
   }
 
-  probeStats(): readonly ProbeStat[] {
+  probeStats(): readonly ProbeStats[] {
     return this.#probing.stats()
   }
 
   /** Reloads the configuration. All requests that arrive during a reload are coalesced into one further reload. */
-  reload(): Promise<ReloadAnswer> {
+  reload(): Promise<ReloadResult> {
     this.#nextReload ??= this.#currentReload.then(() => {
       this.#nextReload = undefined
       return this.#reload()
@@ -448,7 +448,7 @@ export class RunningDaemon implements Daemon {
     return this.#nextReload
   }
 
-  async #reload(): Promise<ReloadAnswer> {
+  async #reload(): Promise<ReloadResult> {
     const next = await this.#prepareReload()
     if (this.#stopping.signal.aborted)
       return { ok: false, sentence: 'The configuration was not reloaded because the watchdog is stopping.' }
@@ -457,39 +457,39 @@ export class RunningDaemon implements Daemon {
       this.note('configuration-refused', sentence)
       return { ok: false, sentence }
     }
-    const { policy, probing, devices, configuration } = next.assembly
-    const old = this.#probing
+    const { policy, probing, devices, configuration } = next.components
+    const previousProber = this.#probing
     this.#probing = probing
-    this.#wakeOnLan = next.assembly.wakeOnLan
+    this.#wakeOnLan = next.components.wakeOnLan
     this.#configuration = configuration
     this.#probeRounds.setProber(probing)
     this.#pairService?.reconfigure(configuration)
     this.#engine.reconfigure(policy, probing)
     this.#alerts.reconfigure(configuration.alerting, next.senders, configuration.http.url)
-    await next.useServices()
+    await next.activateServices()
     this.#pendingDevices = [...devices]
     await this.#replaceIdleDevices()
-    await old.close()
-    const answer = next.recordApplied()
-    this.#needsRestart = answer.needsRestart ?? []
-    return answer
+    await previousProber.close()
+    const result = next.recordApplied()
+    this.#needsRestart = result.needsRestart ?? []
+    return result
   }
 
   /** Reads the configuration and imports all modules before anything is changed, so that a reload is atomic. */
   async #prepareReload(): Promise<PreparedReload> {
     try {
-      const next = await this.#parts.reassemble(this.#stopping.signal)
+      const next = await this.#deps.reloadComponents(this.#stopping.signal)
       if (!next.ok) return next
-      const { configuration } = next.assembly
-      const senders = await loadSenders(configuration.alerting, this.#parts.clock.pace)
-      return { ...next, senders, useServices: await this.#services.prepare(configuration) }
+      const { configuration } = next.components
+      const senders = await loadSenders(configuration.alerting, this.#deps.clock.pace)
+      return { ...next, senders, activateServices: await this.#services.prepare(configuration) }
     } catch (error) {
-      return { ok: false, sentence: `internal error (${errorMessageOf(error)}).` }
+      return { ok: false, sentence: `internal error (${getErrorMessage(error)}).` }
     }
   }
 
   backup(file: string): Promise<BackupOutcome> {
-    return this.#parts.store.backup(file)
+    return this.#deps.store.backup(file)
   }
 
   exportState(): unknown {
@@ -507,10 +507,10 @@ export class RunningDaemon implements Daemon {
         listener(event)
       } catch (error) {
         // An exception in an event listener must not prevent the engine from running its side effects.
-        process.emitWarning(`A listener failed: ${errorMessageOf(error)}`)
+        process.emitWarning(`A listener failed: ${getErrorMessage(error)}`)
       }
     }
-    this.#alertService?.healthMayHaveChanged()
+    this.#alertService?.scheduleHealthCheck()
     if (this.#pendingDevices.length > 0) void this.#replaceIdleDevices()
   }
 
@@ -519,20 +519,20 @@ export class RunningDaemon implements Daemon {
    * reload cannot redirect its power-on command to another one.
    */
   async #replaceIdleDevices(): Promise<void> {
-    const used = new Set(
+    const busyDevices = new Set(
       Object.values(this.#engine.state.operations).flatMap(({ outlets }) => outlets.map(({ ref }) => ref.device)),
     )
-    const idle = this.#pendingDevices.filter(({ name }) => !used.has(name))
-    this.#pendingDevices = this.#pendingDevices.filter(({ name }) => used.has(name))
-    await Promise.all(this.#deviceQueues.replace(idle).map((device) => device.close()))
+    const idleDevices = this.#pendingDevices.filter(({ name }) => !busyDevices.has(name))
+    this.#pendingDevices = this.#pendingDevices.filter(({ name }) => busyDevices.has(name))
+    await Promise.all(this.#deviceQueues.replace(idleDevices).map((device) => device.close()))
   }
 
   #reportLateRound(sentence: string, fatal: boolean): void {
     this.note(fatal ? 'watchdog-late-exit' : 'watchdog-late', sentence)
-    if (fatal) this.#parts.onFatal(sentence)
+    if (fatal) this.#deps.onFatal(sentence)
   }
 }
 
-function errorMessageOf(error: unknown): string {
+function getErrorMessage(error: unknown): string {
   return error instanceof Error ? error.message : String(error)
 }

@@ -1,7 +1,7 @@
 import { type DestinationStream, type Logger, pino } from 'pino'
 import type { Severity } from '../core/codes.ts'
+import { escapeInvisible } from '../core/escape.ts'
 import type { Event } from '../core/state/types.ts'
-import { escapeInvisible } from '../core/visible.ts'
 
 export type Log = Logger
 
@@ -27,7 +27,7 @@ const LEVEL_COLOURS: Record<number, string> = { 20: '\x1b[2m', 40: '\x1b[33m', 5
 export function createLog(level: string, stream: NodeJS.WriteStream = process.stdout): Log {
   if (!stream.isTTY) return pino({ level, base: null }, { write: (line) => void stream.write(escapeInvisible(line)) })
   const colour = process.env.NO_COLOR === undefined || process.env.NO_COLOR === ''
-  return pino({ level, base: null }, prettyStream(stream, colour))
+  return pino({ level, base: null }, createPrettyStream(stream, colour))
 }
 
 /** Writes an event to the log at the level of its severity. */
@@ -38,20 +38,20 @@ export function logEvent(log: Log, event: Event): void {
   log[LOG_LEVEL_BY_SEVERITY[severity]](fields, sentence)
 }
 
-function prettyStream(stream: NodeJS.WriteStream, colour: boolean): DestinationStream {
+function createPrettyStream(stream: NodeJS.WriteStream, colour: boolean): DestinationStream {
   return {
     write(line: string): void {
-      stream.write(`${prettyLine(JSON.parse(line) as Record<string, unknown>, colour)}\n`)
+      stream.write(`${formatPrettyLine(JSON.parse(line) as Record<string, unknown>, colour)}\n`)
     },
   }
 }
 
-export function prettyLine(entry: Record<string, unknown>, colour: boolean): string {
+export function formatPrettyLine(entry: Record<string, unknown>, colour: boolean): string {
   const { level, time, msg, err } = entry as { level: number; time: number; msg?: string; err?: { stack?: string } }
-  const clock = new Date(time).toLocaleTimeString('en-GB')
-  const word = (LEVEL_LABELS[level] ?? String(level)).padEnd(5)
-  const paint = colour ? (LEVEL_COLOURS[level] ?? '') : ''
+  const timestamp = new Date(time).toLocaleTimeString('en-GB')
+  const levelLabel = (LEVEL_LABELS[level] ?? String(level)).padEnd(5)
+  const colourCode = colour ? (LEVEL_COLOURS[level] ?? '') : ''
   const guards = Array.isArray(entry.guards) ? ` [${entry.guards.join(', ')}]` : ''
   const stack = err?.stack === undefined ? '' : `\n${err.stack}`
-  return `${clock} ${paint}${word}${paint === '' ? '' : '\x1b[0m'} ${escapeInvisible(`${msg ?? ''}${guards}${stack}`)}`
+  return `${timestamp} ${colourCode}${levelLabel}${colourCode === '' ? '' : '\x1b[0m'} ${escapeInvisible(`${msg ?? ''}${guards}${stack}`)}`
 }

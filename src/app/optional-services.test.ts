@@ -3,7 +3,7 @@ import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { expect, onTestFinished, test } from 'vitest'
 import type { Configuration } from '../config/configuration.ts'
-import { disarmKeyOf } from '../core/state/features/disarm.ts'
+import { disarmKey } from '../core/state/features/disarm.ts'
 import type { Input, State } from '../core/state/types.ts'
 import { openStore } from '../store/open.ts'
 import { OptionalServices } from './optional-services.ts'
@@ -24,7 +24,7 @@ function servicesWith(alerts: object = {}, disarms: object = {}) {
       tails: store.tails,
       store: store.alerts,
       alerting: () => expect.unreachable(),
-      feed: (input) => inputs.push(input),
+      dispatch: (input) => inputs.push(input),
       state: () => ({ updateRuns: {}, powerOutages: {}, alerts, disarms, feeds: {} }) as State,
       write: () => true,
       eventsSince: () => [],
@@ -71,7 +71,7 @@ test('a node left disarmed in a cluster that is no longer configured raises its 
     madeAt: then,
     since: then,
   }
-  const { inputs, start } = servicesWith({}, { [disarmKeyOf(row)]: row })
+  const { inputs, start } = servicesWith({}, { [disarmKey(row)]: row })
   await start()
   await expect
     .poll(() => inputs)

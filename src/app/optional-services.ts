@@ -1,7 +1,7 @@
 import type { Configuration } from '../config/configuration.ts'
 import type { AuditFinding } from '../core/audit/types.ts'
 import { isCheckAlert } from '../core/checks/catalog.ts'
-import { activeUpdateRun } from '../core/queries/live-update.ts'
+import { activeUpdateRun } from '../core/queries/active-update.ts'
 import { failure } from '../core/result.ts'
 import type { PatchingService } from '../engine/patching/patching-service.ts'
 import type { UpdateLoop } from '../engine/updates/update-loop.ts'
@@ -9,25 +9,25 @@ import type { Actions } from '../ports/actions.ts'
 import type { CheckData } from '../ports/check-source.ts'
 import type { ClusterWatch } from '../ports/cluster.ts'
 import type { Patching, PatchRuns } from '../ports/patching.ts'
-import { ownAddresses } from './configuration/surroundings.ts'
+import { listLocalAddresses } from './configuration/machine-facts.ts'
 import type { ImageService } from './images/image-service.ts'
-import type { ClientsParts, ClusterClients } from './proxmox/clients.ts'
+import type { ClusterClients, ClusterClientsDeps } from './proxmox/clients.ts'
 import type { ClusterService } from './proxmox/cluster-service.ts'
-import type { ClusterServiceParts } from './proxmox/parts.ts'
-import type { UpdateServiceParts } from './updates/update-service.ts'
+import type { ClusterServiceDeps } from './proxmox/deps.ts'
+import type { UpdateServiceDeps } from './updates/update-service.ts'
 import type { UpsService } from './ups/ups-service.ts'
 
-type OptionalServicesParts = Omit<ClusterServiceParts, 'configuration' | 'patchRuns' | 'clients'> &
-  Pick<ClientsParts, 'nodeAccess'> &
-  Pick<UpdateServiceParts, 'order' | 'firing'>
+type OptionalServicesDeps = Omit<ClusterServiceDeps, 'configuration' | 'patchRuns' | 'clients'> &
+  Pick<ClusterClientsDeps, 'nodeAccess'> &
+  Pick<UpdateServiceDeps, 'order' | 'firing'>
 type ProxmoxServiceApi = Pick<
   ClusterService,
-  'hostOf' | 'nodeWatchdogs' | 'guestWatchdogs' | 'guestOrders' | 'reboots' | 'lastReboot' | 'stop'
+  'findHostName' | 'nodeWatchdogs' | 'guestWatchdogs' | 'guestOrders' | 'reboots' | 'lastReboot' | 'stop'
 >
 type UpsServiceApi = Pick<UpsService, 'control' | 'use' | 'close'>
 
-const NO_PROXMOX: ProxmoxServiceApi = {
-  hostOf: () => undefined,
+const NOOP_PROXMOX_SERVICE: ProxmoxServiceApi = {
+  findHostName: () => undefined,
   guestWatchdogs: () => undefined,
   guestOrders: () => undefined,
   nodeWatchdogs: () => undefined,
@@ -36,7 +36,7 @@ const NO_PROXMOX: ProxmoxServiceApi = {
   stop: async () => {},
 }
 
-const NO_UPS: UpsServiceApi = {
+const NOOP_UPS_SERVICE: UpsServiceApi = {
   control: undefined,
   use: async () => {},
   close: async () => {},
@@ -47,22 +47,22 @@ const NO_UPS: UpsServiceApi = {
  * finish its work. Until then, a placeholder returns empty results.
  */
 export class OptionalServices {
-  readonly #parts: OptionalServicesParts
+  readonly #deps: OptionalServicesDeps
   #configuration: Configuration
   images: ImageService | undefined
   updates: UpdateLoop | undefined
   #patching: PatchingService | undefined
   #proxmox: ClusterService | undefined
   #clients: ClusterClients | undefined
-  #ups = NO_UPS
+  #ups = NOOP_UPS_SERVICE
 
-  constructor(parts: OptionalServicesParts, configuration: Configuration) {
-    this.#parts = parts
+  constructor(deps: OptionalServicesDeps, configuration: Configuration) {
+    this.#deps = deps
     this.#configuration = configuration
   }
 
   get proxmox(): ProxmoxServiceApi {
-    return this.#proxmox ?? NO_PROXMOX
+    return this.#proxmox ?? NOOP_PROXMOX_SERVICE
   }
 
   get ups(): UpsServiceApi {
@@ -83,23 +83,23 @@ export class OptionalServices {
   async prepare(configuration: Configuration): Promise<() => Promise<void>> {
     if (configuration.images !== undefined) {
       const { ImageService } = await import('./images/image-service.ts')
-      this.images ??= new ImageService(this.#parts)
+      this.images ??= new ImageService(this.#deps)
     }
     const [proxmox, ups] = await Promise.all([
       this.#proxmox ?? (this.#needsProxmox(configuration) ? this.#createProxmox(configuration) : undefined),
-      this.#ups === NO_UPS && configuration.ups !== undefined ? this.#createUps() : this.#ups,
+      this.#ups === NOOP_UPS_SERVICE && configuration.ups !== undefined ? this.#createUps() : this.#ups,
     ])
     const updates = this.updates ?? (await this.#createUpdates(configuration))
-    const patched = this.#parts.store.transact((rows) => rows.kept('patching'))
-    if (patched.ok && patched.value.length > 0) await this.patching()
+    const storedPatchRuns = this.#deps.store.transact((rows) => rows.kept('patching'))
+    if (storedPatchRuns.ok && storedPatchRuns.value.length > 0) await this.patching()
     return async () => {
-      const running = this.#proxmox
+      const runningProxmox = this.#proxmox
       this.#configuration = configuration
       this.#proxmox = proxmox
       this.#ups = ups
       this.updates = updates
-      if (running === undefined) await proxmox?.start()
-      else await running.reconfigure(configuration)
+      if (runningProxmox === undefined) await proxmox?.start()
+      else await runningProxmox.reconfigure(configuration)
       await ups.use(configuration.ups)
       updates?.start()
       await this.images?.use(configuration.images)
@@ -122,7 +122,13 @@ export class OptionalServices {
   async patching(): Promise<Patching> {
     const { PatchingService } = await import('../engine/patching/patching-service.ts')
     const { watches, actions } = await this.#loadClients()
-    this.#patching ??= new PatchingService({ ...this.#parts, ownAddresses, watches, actions, hostOf: this.#hostOf })
+    this.#patching ??= new PatchingService({
+      ...this.#deps,
+      ownAddresses: listLocalAddresses,
+      watches,
+      actions,
+      findHostName: this.#findHostName,
+    })
     return this.#patching
   }
 
@@ -131,8 +137,8 @@ export class OptionalServices {
   }
 
   /** Called when this instance gains or loses leadership, or starts or stops sending notifications without a leader. */
-  roleChanged(): void {
-    this.#proxmox?.roleChanged()
+  handleRoleChange(): void {
+    this.#proxmox?.handleRoleChange()
   }
 
   async stop(): Promise<void> {
@@ -144,12 +150,12 @@ export class OptionalServices {
     await this.#clients?.close()
   }
 
-  readonly #hostOf = (cluster: string, node: string) => this.proxmox.hostOf(cluster, node)
+  readonly #findHostName = (cluster: string, node: string) => this.proxmox.findHostName(cluster, node)
 
   async #loadClients(): Promise<ClusterClients> {
     if (this.#clients !== undefined) return this.#clients
     const { ClusterClients } = await import('./proxmox/clients.ts')
-    this.#clients ??= new ClusterClients({ ...this.#parts, hostOf: this.#hostOf })
+    this.#clients ??= new ClusterClients({ ...this.#deps, findHostName: this.#findHostName })
     return this.#clients
   }
 
@@ -159,7 +165,7 @@ export class OptionalServices {
    */
   #needsProxmox({ proxmox, pbs, netconsole }: Configuration): boolean {
     if (proxmox.length > 0 || pbs.length > 0 || netconsole !== undefined) return true
-    const { state } = this.#parts
+    const { state } = this.#deps
     if (Object.values(state().alerts).some(({ name }) => isCheckAlert(name))) return true
     if (Object.values(state().alerts).some(({ name }) => name === 'ProxmoxGuestHung')) return true
     return Object.keys(state().disarms).length > 0
@@ -168,7 +174,7 @@ export class OptionalServices {
   async #createProxmox(configuration: Configuration): Promise<ClusterService> {
     const { ClusterService } = await import('./proxmox/cluster-service.ts')
     const clients = await this.#loadClients()
-    return new ClusterService({ ...this.#parts, configuration, clients, patchRuns: () => this.patchRuns() })
+    return new ClusterService({ ...this.#deps, configuration, clients, patchRuns: () => this.patchRuns() })
   }
 
   /**
@@ -176,23 +182,23 @@ export class OptionalServices {
    * is still needed so that the update can be aborted.
    */
   async #createUpdates({ updates }: Configuration): Promise<UpdateLoop | undefined> {
-    if (updates === undefined && activeUpdateRun(this.#parts.state()) === undefined) return undefined
+    if (updates === undefined && activeUpdateRun(this.#deps.state()) === undefined) return undefined
     const { createUpdateService } = await import('./updates/update-service.ts')
     const clients = await this.#loadClients()
     await clients.loadUpdaters()
     return createUpdateService({
-      ...this.#parts,
+      ...this.#deps,
       isPatching: () => this.patchRuns().some(({ state }) => state === 'running'),
       configuration: () => this.#configuration,
       watches: clients.watches,
       updaters: clients.updaters,
-      hostOf: this.#hostOf,
+      findHostName: this.#findHostName,
     })
   }
 
   async #createUps(): Promise<UpsServiceApi> {
     const { UpsService } = await import('./ups/ups-service.ts')
     const { watches, shells } = await this.#loadClients()
-    return new UpsService({ ...this.#parts, watches, shells, hostOf: this.#hostOf })
+    return new UpsService({ ...this.#deps, watches, shells, findHostName: this.#findHostName })
   }
 }

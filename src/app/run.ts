@@ -4,16 +4,16 @@ import type { Configuration } from '../config/configuration.ts'
 import type { LoadResult } from '../config/load.ts'
 import { DEFAULT_STATE_DIRECTORY } from '../config/locate.ts'
 import { formatProblems } from '../config/problem.ts'
-import { escapeInvisible } from '../core/visible.ts'
+import { escapeInvisible } from '../core/escape.ts'
 import { openBreadcrumbFolder } from '../store/breadcrumbs.ts'
 import { loadConfiguration } from './configuration/load.ts'
 import { readInChildProcess } from './configuration/read-in-child.ts'
-import { exitOnInternalError, forceExitAfter, ignoreOutputErrors } from './last-resort.ts'
+import { exitOnInternalError, forceExitAfter, ignoreOutputErrors } from './fatal-errors.ts'
 import { createLog, type Log } from './log.ts'
-import { notifyServiceWatchdog, readSystemdWatchdogSettings } from './service-watchdog.ts'
 import { type StartedDaemon, startDaemon } from './start.ts'
 import { onStopSignals } from './stop-signals.ts'
 import { SystemClock } from './system-clock.ts'
+import { readSystemdWatchdogSettings, startSystemdNotifier } from './systemd-notify.ts'
 
 /** The reason why the daemon exited. `ok` means a graceful stop. */
 export type ExitReason = 'ok' | 'configuration' | 'state' | 'late' | 'forced'
@@ -46,19 +46,19 @@ const MAX_LISTED_OUTLETS = 20
 /** Runs the watchdog until it is asked to stop, closes everything, and returns the reason for the exit. */
 export async function runDaemon(options: RunOptions): Promise<ExitReason> {
   const read = () => readConfiguration(options)
-  let first: LoadResult | undefined = read()
-  const log = createLog(first.ok ? first.configuration.log.level : 'info')
+  let initialLoad: LoadResult | undefined = read()
+  const log = createLog(initialLoad.ok ? initialLoad.configuration.log.level : 'info')
   // Startup reuses the configuration that was read for the log level and then releases it, because a large file takes
   // much memory.
   const load = () => {
-    const loaded = first ?? read()
-    first = undefined
+    const loaded = initialLoad ?? read()
+    initialLoad = undefined
     return loaded
   }
   ignoreOutputErrors()
-  const forgive = exitOnInternalError(log)
-  const ending = Promise.withResolvers<ExitReason>()
-  const hurry = new AbortController()
+  const removeErrorHandler = exitOnInternalError(log)
+  const exitRequest = Promise.withResolvers<ExitReason>()
+  const forceStop = new AbortController()
   // The signal handlers stay installed from startup until the process exits. Without them, a signal during startup
   // would kill the process while outlets are still off, and a signal just before the exit would replace the exit code.
   onStopSignals(
@@ -66,19 +66,19 @@ export async function runDaemon(options: RunOptions): Promise<ExitReason> {
       log.info(
         `${signal}: stopping. Any outlets that the watchdog turned off will be turned back on first. Send a second signal to exit immediately.`,
       )
-      ending.resolve('ok')
+      exitRequest.resolve('ok')
     },
-    () => hurry.abort(),
+    () => forceStop.abort(),
   )
   const started = await startDaemon({
     load,
-    loadAgain: async (signal) => {
-      const again = await readInChildProcess(options.config, options.env, signal)
-      return again.ok ? { ok: true, configuration: withStateDirectory(again.configuration, options) } : again
+    reloadConfiguration: async (signal) => {
+      const reloaded = await readInChildProcess(options.config, options.env, signal)
+      return reloaded.ok ? { ok: true, configuration: withStateDirectory(reloaded.configuration, options) } : reloaded
     },
     clock: new SystemClock(),
     log,
-    onFatal: () => ending.resolve('late'),
+    onFatal: () => exitRequest.resolve('late'),
   })
   if (!started.ok) {
     const problems = started.problems === undefined ? [] : [formatProblems(started.problems)]
@@ -88,14 +88,14 @@ export async function runDaemon(options: RunOptions): Promise<ExitReason> {
     return started.code
   }
   setTimeout(flushCompileCache, FLUSH_COMPILE_CACHE_MS).unref()
-  const watched = readSystemdWatchdogSettings(options.env)
+  const systemdSettings = readSystemdWatchdogSettings(options.env)
   const stopNotifying =
-    watched === undefined
+    systemdSettings === undefined
       ? undefined
-      : notifyServiceWatchdog(watched, () => started.daemon.roundsAreOnTime(), options.env)
-  return superviseSignals(started, log, ending, hurry).finally(() => {
+      : startSystemdNotifier(systemdSettings, () => started.daemon.isProbingOnSchedule(), options.env)
+  return runUntilStopped(started, log, exitRequest, forceStop).finally(() => {
     stopNotifying?.()
-    forgive()
+    removeErrorHandler()
   })
 }
 
@@ -114,28 +114,28 @@ function outletsLeftOffWarnings({ env, stateDirectory }: RunOptions): string[] {
   const directory = stateDirectory ?? (env.STATE_DIRECTORY?.split(':')[0] || DEFAULT_STATE_DIRECTORY)
   const breadcrumbs = openBreadcrumbFolder(directory)
   const names = breadcrumbs.names()
-  const sentences = names
+  const warnings = names
     .slice(0, MAX_LISTED_OUTLETS)
     .flatMap((name) => breadcrumbs.read(name) ?? [])
     .map(
       ({ device, outlet, target }) =>
         `Outlet ${device}/${outlet} of ${target} was turned off by the watchdog and is still off. Fix the problem above and start the watchdog now, or turn the outlet on by hand.`,
     )
-  const more = names.length - MAX_LISTED_OUTLETS
-  return more > 0
+  const omittedCount = names.length - MAX_LISTED_OUTLETS
+  return omittedCount > 0
     ? [
-        ...sentences,
-        `... and ${more} more. For all outlets that are still off, see the files in ${breadcrumbs.folder}.`,
+        ...warnings,
+        `... and ${omittedCount} more. For all outlets that are still off, see the files in ${breadcrumbs.folder}.`,
       ]
-    : sentences
+    : warnings
 }
 
-/** Reloads on SIGHUP until `ending` resolves, then stops the daemon. `hurry` aborts the graceful stop. */
-async function superviseSignals(
+/** Reloads on SIGHUP until `exitRequest` resolves, then stops the daemon. `forceStop` aborts the graceful stop. */
+async function runUntilStopped(
   started: StartedDaemon,
   log: Log,
-  ending: PromiseWithResolvers<ExitReason>,
-  hurry: AbortController,
+  exitRequest: PromiseWithResolvers<ExitReason>,
+  forceStop: AbortController,
 ): Promise<ExitReason> {
   const onReload = () => {
     void started.daemon.reload().then(({ ok, sentence, needsRestart = [] }) => {
@@ -146,13 +146,13 @@ async function superviseSignals(
   const { http } = started
   const tcp = http.tcp()
   if (tcp.ok) log.info(`Serving the web page, /metrics, /healthz and /api/v1 on port ${tcp.port}.`)
-  const end = await ending.promise
-  const lastResort = forceExitAfter(FORCE_EXIT_MS)
-  const deadline = setTimeout(() => hurry.abort(), GRACEFUL_STOP_TIMEOUT_MS)
-  await started.stop(hurry.signal)
+  const exitReason = await exitRequest.promise
+  const forceExitTimer = forceExitAfter(FORCE_EXIT_MS)
+  const deadline = setTimeout(() => forceStop.abort(), GRACEFUL_STOP_TIMEOUT_MS)
+  await started.stop(forceStop.signal)
   clearTimeout(deadline)
-  clearTimeout(lastResort)
+  clearTimeout(forceExitTimer)
   forceExitAfter(EXIT_AFTER_CLOSE_MS)
   process.off('SIGHUP', onReload)
-  return hurry.signal.aborted && end === 'ok' ? 'forced' : end
+  return forceStop.signal.aborted && exitReason === 'ok' ? 'forced' : exitReason
 }

@@ -5,16 +5,16 @@ import type { Configuration } from '../config/configuration.ts'
 import type { LoadResult } from '../config/load.ts'
 import { DEFAULT_STATE_DIRECTORY } from '../config/locate.ts'
 import type { Problem } from '../config/problem.ts'
-import { durationText } from '../core/phrase.ts'
+import { formatDurationText } from '../core/format.ts'
 import type { HttpServers } from '../http/serve.ts'
 import type { Clock } from '../ports/clock.ts'
 import { type BreadcrumbFolder, openBreadcrumbFolder } from '../store/breadcrumbs.ts'
 import type { StoreFailure } from '../store/failure.ts'
 import { acquireLock, type StateLock } from '../store/lock.ts'
 import { openStore } from '../store/open.ts'
-import { stateFile } from '../store/state-directory.ts'
+import { stateFilePath } from '../store/state-directory.ts'
 import type { Store } from '../store/store.ts'
-import { unavailableStore } from '../store/unavailable.ts'
+import { createUnavailableStore } from '../store/unavailable.ts'
 import { VERSION } from '../version.ts'
 import { createAccess } from './access/access.ts'
 import { createComponents } from './assemble.ts'
@@ -22,17 +22,17 @@ import { ConfigurationChanges } from './configuration/changes.ts'
 import { type ReloadedConfiguration, summarizeProblems } from './configuration/read-in-child.ts'
 import { type ReloadedComponents, RunningDaemon } from './daemon.ts'
 import { type Log, logEvent } from './log.ts'
-import type { ClientsParts } from './proxmox/clients.ts'
+import type { ClusterClientsDeps } from './proxmox/clients.ts'
 import { SystemClock } from './system-clock.ts'
 
 export type StartOptions = {
   readonly load: () => LoadResult
   /** Reads the configuration again in the background. If it is not set, a reload uses `load`, which blocks. */
-  readonly loadAgain?: (signal: AbortSignal) => Promise<ReloadedConfiguration>
+  readonly reloadConfiguration?: (signal: AbortSignal) => Promise<ReloadedConfiguration>
   readonly clock: Clock
   readonly log: Log
   /** The lab passes its simulated nodes, so that the watchdog never runs ssh there. */
-  readonly nodeAccess?: ClientsParts['nodeAccess']
+  readonly nodeAccess?: ClusterClientsDeps['nodeAccess']
   readonly onFatal: (sentence: string) => void
 }
 
@@ -60,13 +60,13 @@ export async function startDaemon(options: StartOptions): Promise<StartedDaemon 
   if (!loaded.ok) return { ok: false, code: 'configuration', sentences: [], problems: loaded.problems }
   const { configuration } = loaded
   // An empty configuration is an error, unless an earlier process left outlets off that must be turned on.
-  if (hasNothingToDo(configuration) && !openBreadcrumbFolder(configuration.stateDirectory).owes()) {
+  if (hasNothingToDo(configuration) && !openBreadcrumbFolder(configuration.stateDirectory).hasOutletsLeftOff()) {
     const sentence = 'No hosts are configured, so there is nothing to watch. Add `hosts:` to the file or set HOSTS.'
     return { ok: false, code: 'configuration', sentences: [sentence] }
   }
   for (const warning of loaded.warnings) options.log.warn({ code: warning.code }, warning.sentence)
-  const locked = acquireLock(configuration.stateDirectory)
-  if (!locked.ok) return stateDirectoryFailure(locked, configuration)
+  const lockResult = acquireLock(configuration.stateDirectory)
+  if (!lockResult.ok) return stateDirectoryFailure(lockResult, configuration)
   const opened = openStore({
     directory: configuration.stateDirectory,
     retentionMs: configuration.history.keepMs,
@@ -76,20 +76,22 @@ export async function startDaemon(options: StartOptions): Promise<StartedDaemon 
   })
   const breadcrumbs = openBreadcrumbFolder(configuration.stateDirectory)
   if (!opened.ok && !mustRunWithoutStore(opened, breadcrumbs)) {
-    locked.lock.release()
+    lockResult.lock.release()
     return { ok: false, code: 'state', sentences: [opened.sentence] }
   }
-  const store = opened.ok ? opened.store : unavailableStore(configuration.stateDirectory, opened)
-  const found = opened.ok ? opened.found : { unreadable: [], recovered: 'corrupt' as const, sentence: opened.sentence }
-  for (const row of found.unreadable) {
+  const store = opened.ok ? opened.store : createUnavailableStore(configuration.stateDirectory, opened)
+  const openReport = opened.ok
+    ? opened.found
+    : { unreadable: [], recovered: 'corrupt' as const, sentence: opened.sentence }
+  for (const row of openReport.unreadable) {
     options.log.error(
       `A record in the state database is invalid and was set aside: ${row.collection}/${row.key} (${row.reason}).`,
     )
   }
   const daemon = await createDaemon(options, configuration, store, breadcrumbs)
   daemon.subscribe((event) => logEvent(options.log, event))
-  daemon.start(describeStateLoss(found, breadcrumbs, configuration))
-  return serve(options, configuration, daemon, store, locked.lock)
+  daemon.start(describeStateLoss(openReport, breadcrumbs, configuration))
+  return serve(options, configuration, daemon, store, lockResult.lock)
 }
 
 /**
@@ -112,23 +114,23 @@ function stateDirectoryFailure({ code, sentence }: StoreFailure, configuration: 
   if (!UNUSABLE_DIRECTORY_CODES.includes(code)) return { ok: false, code: 'state', sentences: [sentence] }
   const isVolume = code === 'read-only' && stateDirectory === DEFAULT_STATE_DIRECTORY
   const remedy = isVolume ? 'Mount the state directory read-write.' : stateDirectoryHint(configuration)
-  const owes = openBreadcrumbFolder(stateDirectory).owes()
-  const wasRight = owes || existsSync(stateFile(stateDirectory))
-  return { ok: false, code: wasRight ? 'state' : 'configuration', sentences: [`${sentence} ${remedy}`] }
+  const hasOutletsLeftOff = openBreadcrumbFolder(stateDirectory).hasOutletsLeftOff()
+  const hasState = hasOutletsLeftOff || existsSync(stateFilePath(stateDirectory))
+  return { ok: false, code: hasState ? 'state' : 'configuration', sentences: [`${sentence} ${remedy}`] }
 }
 
 function stateDirectoryHint({ file, stateDirectory }: Configuration): string {
   if (stateDirectory !== DEFAULT_STATE_DIRECTORY && file !== undefined) {
     return `Remove \`stateDirectory\` from ${file} so that the service keeps its state in ${DEFAULT_STATE_DIRECTORY}, or choose a directory that this user can write to.`
   }
-  const owner = ownerOf(stateDirectory)
-  const own = process.getuid?.()
-  const firstLook = 'To try the watchdog as an ordinary user, add `--state-directory ./state`.'
-  if (owner === undefined || owner === own) return firstLook
-  return `The directory belongs to user ${owner}, but the watchdog runs as user ${own}. For a container's volume, run \`chown -R ${own}:${process.getgid?.()}\`. ${firstLook}`
+  const owner = getOwnerUid(stateDirectory)
+  const processUid = process.getuid?.()
+  const localRunHint = 'To try the watchdog as an ordinary user, add `--state-directory ./state`.'
+  if (owner === undefined || owner === processUid) return localRunHint
+  return `The directory belongs to user ${owner}, but the watchdog runs as user ${processUid}. For a container's volume, run \`chown -R ${processUid}:${process.getgid?.()}\`. ${localRunHint}`
 }
 
-function ownerOf(path: string): number | undefined {
+function getOwnerUid(path: string): number | undefined {
   try {
     return statSync(path).uid
   } catch {
@@ -149,18 +151,19 @@ type StoreOpenReport = {
  * power operations that were in progress have been lost.
  */
 function describeStateLoss(
-  found: StoreOpenReport,
+  openReport: StoreOpenReport,
   breadcrumbs: BreadcrumbFolder,
   { stateDirectory }: Configuration,
 ): string | undefined {
-  if (found.recovered !== undefined) return `${found.sentence ?? 'The state was corrupt.'} Nothing was deleted.`
-  if (found.created === true && breadcrumbs.names().length > 0) {
+  if (openReport.recovered !== undefined)
+    return `${openReport.sentence ?? 'The state was corrupt.'} Nothing was deleted.`
+  if (openReport.created === true && breadcrumbs.names().length > 0) {
     return `The state database in ${stateDirectory} was lost, so a new one was created. Only the files that record which outlets the watchdog turned off were found.`
   }
-  if (found.unreadable.length === 0) return undefined
-  if (found.unreadable.length === 1)
+  if (openReport.unreadable.length === 0) return undefined
+  if (openReport.unreadable.length === 1)
     return `1 record in the state database in ${stateDirectory} is invalid and was set aside.`
-  return `${found.unreadable.length} records in the state database in ${stateDirectory} are invalid and were set aside.`
+  return `${openReport.unreadable.length} records in the state database in ${stateDirectory} are invalid and were set aside.`
 }
 
 /**
@@ -169,7 +172,7 @@ function describeStateLoss(
  */
 function mustRunWithoutStore(failure: StoreFailure, breadcrumbs: BreadcrumbFolder): boolean {
   if (failure.code === 'full' || failure.code === 'io') return true
-  return breadcrumbs.owes()
+  return breadcrumbs.hasOutletsLeftOff()
 }
 
 async function createDaemon(
@@ -179,7 +182,7 @@ async function createDaemon(
   breadcrumbs: BreadcrumbFolder,
 ): Promise<RunningDaemon> {
   const { clock, onFatal } = options
-  const { loadAgain = async () => toReloadResult(options.load()) } = options
+  const { reloadConfiguration = async () => toReloadResult(options.load()) } = options
   const changes = new ConfigurationChanges(configuration)
   return new RunningDaemon({
     about: {
@@ -193,9 +196,9 @@ async function createDaemon(
     store,
     breadcrumbs,
     nodeAccess: options.nodeAccess,
-    assembly: await createComponents(configuration, clock),
+    components: await createComponents(configuration, clock),
     PairService: configuration.pair && (await import('./pair/pair-service.ts')).PairService,
-    reassemble: async (signal) => rebuildComponents(await loadAgain(signal), changes, clock),
+    reloadComponents: async (signal) => rebuildComponents(await reloadConfiguration(signal), changes, clock),
     onFatal,
     log: (level, sentence) => options.log[level](sentence),
   })
@@ -213,8 +216,8 @@ async function rebuildComponents(
   if (!loaded.ok) return loaded
   const { configuration } = loaded
   if (hasNothingToDo(configuration)) return { ok: false, sentence: 'No hosts are configured.' }
-  const assembly = await createComponents(changes.effective(configuration), clock)
-  return { ok: true, assembly, recordApplied: () => changes.record(configuration) }
+  const components = await createComponents(changes.effectiveConfiguration(configuration), clock)
+  return { ok: true, components, recordApplied: () => changes.record(configuration) }
 }
 
 /**
@@ -247,21 +250,21 @@ async function serve(
     socketPath: join(configuration.stateDirectory, SOCKET_NAME),
     port,
     host: listen,
-    hooks: () => daemon.hookGate(),
-    onFault: (error) => options.log.error({ err: error }, 'Internal error while handling an HTTP request.'),
+    hooks: () => daemon.webhookAuth(),
+    onInternalError: (error) => options.log.error({ err: error }, 'Internal error while handling an HTTP request.'),
     onNotice: (sentence) => options.log.warn(sentence),
   })
   if (!http.socket.ok) daemon.note('http-unavailable', http.socket.sentence)
   const tcp = http.tcp()
   if (!tcp.ok)
-    daemon.note('http-unavailable', `${tcp.sentence} The watchdog retries every ${durationText(HTTP_RETRY_MS)}.`)
-  const retry = setInterval(async () => {
+    daemon.note('http-unavailable', `${tcp.sentence} The watchdog retries every ${formatDurationText(HTTP_RETRY_MS)}.`)
+  const retryTimer = setInterval(async () => {
     if (http.tcp().ok) return
-    const again = await http.retryTcp()
-    if (again.ok) daemon.note('http-available', `The HTTP server is now listening on port ${again.port}.`)
+    const retryResult = await http.retryTcp()
+    if (retryResult.ok) daemon.note('http-available', `The HTTP server is now listening on port ${retryResult.port}.`)
   }, HTTP_RETRY_MS)
   const stop = async (signal: AbortSignal) => {
-    clearInterval(retry)
+    clearInterval(retryTimer)
     await daemon.stop(signal)
     await http.close()
     access.close()

@@ -9,19 +9,19 @@ const SIGNAL_DEBOUNCE_MS = 1_000
  * function that removes the handlers.
  */
 export function onStopSignals(
-  first: (signal: NodeJS.Signals) => void,
-  again: () => void,
+  onFirstSignal: (signal: NodeJS.Signals) => void,
+  onRepeatedSignal: () => void,
   signals: readonly NodeJS.Signals[] = ['SIGINT', 'SIGTERM'],
 ): () => void {
-  let firstMs: number | undefined
-  const heard = (signal: NodeJS.Signals) => {
-    if (firstMs === undefined) {
-      firstMs = performance.now()
-      first(signal)
-    } else if (performance.now() - firstMs > SIGNAL_DEBOUNCE_MS) again()
+  let firstSignalMs: number | undefined
+  const handleSignal = (signal: NodeJS.Signals) => {
+    if (firstSignalMs === undefined) {
+      firstSignalMs = performance.now()
+      onFirstSignal(signal)
+    } else if (performance.now() - firstSignalMs > SIGNAL_DEBOUNCE_MS) onRepeatedSignal()
   }
-  for (const signal of signals) process.on(signal, heard)
+  for (const signal of signals) process.on(signal, handleSignal)
   return () => {
-    for (const signal of signals) process.off(signal, heard)
+    for (const signal of signals) process.off(signal, handleSignal)
   }
 }

@@ -1,9 +1,9 @@
 import { readFileSync } from 'node:fs'
-import type { At } from '../core/time.ts'
+import type { Instant } from '../core/time.ts'
 import type { Clock } from '../ports/clock.ts'
 
 /** Returns the kernel's boot ID. If there is none, it returns an ID that is unique to this process. */
-function bootId(): string {
+function readBootId(): string {
   try {
     return readFileSync('/proc/sys/kernel/random/boot_id', 'utf8').trim()
   } catch {
@@ -17,9 +17,9 @@ function bootId(): string {
  */
 export class SystemClock implements Clock {
   readonly pace: number = 1
-  readonly #bootId = bootId()
+  readonly #bootId = readBootId()
 
-  now(): At {
+  now(): Instant {
     return { wallMs: Date.now(), bootId: this.#bootId, monoMs: Number(process.hrtime.bigint() / 1_000_000n) }
   }
 
@@ -41,7 +41,7 @@ export class SystemClock implements Clock {
 export class PacedClock implements Clock {
   readonly pace: number
   readonly #base: SystemClock
-  readonly #origin: At
+  readonly #origin: Instant
 
   constructor(pace: number, base = new SystemClock()) {
     this.pace = pace
@@ -49,11 +49,11 @@ export class PacedClock implements Clock {
     this.#origin = base.now()
   }
 
-  now(): At {
+  now(): Instant {
     const real = this.#base.now()
-    const passedMs = (real.monoMs - this.#origin.monoMs) * this.pace
+    const elapsedMs = (real.monoMs - this.#origin.monoMs) * this.pace
     return {
-      wallMs: this.#origin.wallMs + Math.floor(passedMs),
+      wallMs: this.#origin.wallMs + Math.floor(elapsedMs),
       bootId: real.bootId,
       // The accelerated time is derived from the time since the machine booted, so that it stays continuous when the
       // lab restarts.

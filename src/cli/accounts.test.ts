@@ -5,7 +5,7 @@ import { afterEach, beforeEach, expect, it } from 'vitest'
 import { Caller, FORWARDED } from '../../test/faces/caller.ts'
 import { run } from '../../test/faces/command-line.ts'
 import { startTestServer, type TestServer } from '../../test/faces/serving.ts'
-import { addToken } from '../app/access/manage.ts'
+import { addToken } from '../app/access/manage-accounts.ts'
 
 const RELEASED = gunzipSync(
   readFileSync(new URL('../../test/fixtures/state/accounts-1/accounts.sqlite.gz', import.meta.url)),

@@ -1,22 +1,22 @@
-import * as manage from '../app/access/manage.ts'
-import { decodeText } from '../config/saved-text.ts'
+import * as manage from '../app/access/manage-accounts.ts'
+import { decodeText } from '../config/text-encoding.ts'
 import { failure } from '../core/result.ts'
 import type { Role } from '../ports/access.ts'
 import type { AccountKind } from '../ports/account-store.ts'
 import type { StoreFailureCode, StoreResult } from '../store/failure.ts'
-import { durationOf } from './arguments.ts'
-import { askSecret } from './ask.ts'
+import { parseDurationOption } from './arguments.ts'
 import { type Cli, fail } from './cli.ts'
-import { stateDirectory } from './client.ts'
+import { resolveStateDirectory } from './client.ts'
 import type { Exit } from './exit-codes.ts'
-import { canvasOf } from './text/canvas.ts'
-import { table } from './text/table.ts'
+import { promptSecret } from './prompt.ts'
+import { createCanvas } from './text/canvas.ts'
+import { renderTable } from './text/table.ts'
 
 export function addUser(cli: Cli, name: string, role: Role): Promise<Exit> {
   return withStateDirectory(cli, async (directory) => {
-    const given = await readNewPassword(directory, name)
-    if (!given.ok) return given
-    const added = await manage.addUser(directory, { name, role, password: given.password })
+    const passwordInput = await readNewPassword(directory, name)
+    if (!passwordInput.ok) return passwordInput
+    const added = await manage.addUser(directory, { name, role, password: passwordInput.password })
     if (added.ok) cli.terminal.out(`The ${role} ${name} can now log in (state directory: ${directory}).`)
     return added
   })
@@ -24,18 +24,18 @@ export function addUser(cli: Cli, name: string, role: Role): Promise<Exit> {
 
 export function setPassword(cli: Cli, name: string): Promise<Exit> {
   return withStateDirectory(cli, async (directory) => {
-    const given = await readNewPassword(directory, name)
-    if (!given.ok) return given
-    const changed = await manage.setPassword(directory, name, given.password)
+    const passwordInput = await readNewPassword(directory, name)
+    if (!passwordInput.ok) return passwordInput
+    const changed = await manage.setPassword(directory, name, passwordInput.password)
     if (changed.ok) cli.terminal.out(`${name} has a new password and is logged out everywhere.`)
     return changed
   })
 }
 
 export async function addToken(cli: Cli, name: string, role: Role, expires?: string): Promise<Exit> {
-  const lasting = expires === undefined ? undefined : await durationOf('--expires', expires)
-  if (lasting?.ok === false) return fail(cli, lasting)
-  const expiresMs = lasting && Date.now() + lasting.ms
+  const duration = expires === undefined ? undefined : await parseDurationOption('--expires', expires)
+  if (duration?.ok === false) return fail(cli, duration)
+  const expiresMs = duration && Date.now() + duration.ms
   return withStateDirectory(cli, (directory) => {
     const added = manage.addToken(directory, { name, role, expiresMs })
     if (!added.ok) return added
@@ -60,25 +60,25 @@ export function printAccounts(cli: Cli, kind: AccountKind, json: boolean): Promi
   return withStateDirectory(cli, (directory) => {
     const found = manage.listAccounts(directory, kind)
     if (!found.ok) return found
-    const shown = found.value.map(({ name, role, createdMs, expiresMs }) => ({
+    const accounts = found.value.map(({ name, role, createdMs, expiresMs }) => ({
       name,
       role,
       created: new Date(createdMs).toISOString(),
       expires: expiresMs === undefined ? undefined : new Date(expiresMs).toISOString(),
     }))
-    const hasExpiry = shown.some(({ expires }) => expires !== undefined)
+    const hasExpiry = accounts.some(({ expires }) => expires !== undefined)
     const columns = hasExpiry ? [...COLUMNS, { title: 'EXPIRES' }] : COLUMNS
-    const rows = shown.map(({ name, role, created, expires }) =>
-      [name, role, created.slice(0, 10), expiryText(expires)].slice(0, columns.length),
+    const rows = accounts.map(({ name, role, created, expires }) =>
+      [name, role, created.slice(0, 10), formatExpiry(expires)].slice(0, columns.length),
     )
-    if (json) cli.terminal.out(JSON.stringify({ [`${kind}s`]: shown }, null, 2))
+    if (json) cli.terminal.out(JSON.stringify({ [`${kind}s`]: accounts }, null, 2))
     else if (rows.length === 0) cli.terminal.out(`There are no ${kind}s in ${directory}. Add one: ${kind}s add NAME`)
-    else cli.terminal.out(table(columns, rows, canvasOf(cli.terminal)).join('\n'))
+    else cli.terminal.out(renderTable(columns, rows, createCanvas(cli.terminal)).join('\n'))
     return found
   })
 }
 
-function expiryText(expires: string | undefined): string {
+function formatExpiry(expires: string | undefined): string {
   if (expires === undefined) return 'never'
   return `${expires.slice(0, 10)}${Date.parse(expires) <= Date.now() ? ' (expired)' : ''}`
 }
@@ -87,16 +87,16 @@ const EXIT_BY_FAILURE_CODE: Partial<Record<StoreFailureCode, Exit>> = { invalid:
 
 async function withStateDirectory(
   cli: Cli,
-  act: (directory: string) => StoreResult | Promise<StoreResult>,
+  action: (directory: string) => StoreResult | Promise<StoreResult>,
 ): Promise<Exit> {
-  const found = await stateDirectory(cli)
+  const found = await resolveStateDirectory(cli)
   if (!found.ok) return fail(cli, found)
-  const done = await act(found.directory)
-  if (done.ok) return 'ok'
-  if (done.code !== 'permission') return fail(cli, { ...done, exit: EXIT_BY_FAILURE_CODE[done.code] ?? 'state' })
+  const result = await action(found.directory)
+  if (result.ok) return 'ok'
+  if (result.code !== 'permission') return fail(cli, { ...result, exit: EXIT_BY_FAILURE_CODE[result.code] ?? 'state' })
   return fail(cli, {
     exit: 'noPermission',
-    sentence: `${done.sentence} Use sudo, or run the command as the watchdog’s user.`,
+    sentence: `${result.sentence} Use sudo, or run the command as the watchdog’s user.`,
   })
 }
 
@@ -106,13 +106,13 @@ async function withStateDirectory(
  */
 async function readNewPassword(directory: string, name: string): Promise<StoreResult<{ password: string }>> {
   // Check permissions first, so that the user does not type a password twice and then learn that sudo is needed.
-  const readable = manage.listAccounts(directory, 'user')
-  if (!readable.ok) return readable
+  const accessCheck = manage.listAccounts(directory, 'user')
+  if (!accessCheck.ok) return accessCheck
   if (process.stdin.isTTY !== true) return readPipedPassword()
-  const password = await askSecret(`New password for ${name}`)
-  const again = password === undefined ? undefined : await askSecret('Repeat the password')
-  if (password === undefined || again === undefined) return failure('invalid', 'Nothing was changed.')
-  return password === again
+  const password = await promptSecret(`New password for ${name}`)
+  const confirmation = password === undefined ? undefined : await promptSecret('Repeat the password')
+  if (password === undefined || confirmation === undefined) return failure('invalid', 'Nothing was changed.')
+  return password === confirmation
     ? { ok: true, password }
     : failure('invalid', 'The passwords do not match. Nothing was changed.')
 }

@@ -5,7 +5,7 @@ import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { afterAll, beforeAll, describe, expect, it } from 'vitest'
 import { CommandLine, run } from '../../test/faces/command-line.ts'
-import { decodeYamlBytes, readAlertmanager } from './read-alertmanager.ts'
+import { decodeYamlBytes, parseAlertmanagerYaml } from './read-alertmanager.ts'
 
 const GOLDEN = join(import.meta.dirname, '../../test/golden/alertmanager')
 let directory: string
@@ -38,7 +38,7 @@ describe('alertmanager check', () => {
     const text = 'route: { receiver: a }\nreceivers: [{ name: a }]\n'
     const isRead = (bytes: Uint8Array) => {
       const decoded = decodeYamlBytes(bytes)
-      return decoded !== undefined && readAlertmanager(decoded, 'a.yml').ok
+      return decoded !== undefined && parseAlertmanagerYaml(decoded, 'a.yml').ok
     }
     const [marked, old] = [`\uFEFF${text}`, text.replaceAll('\n', '\r')]
     for (const right of [text, marked, old, text.replaceAll('\n', '\r\n'), `---\n${text}---\nanother: one\n`]) {

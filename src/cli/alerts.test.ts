@@ -3,7 +3,14 @@ import { alertingWithProblems, LEGS } from '../../test/faces/alert-situation.ts'
 import { run } from '../../test/faces/command-line.ts'
 import type { FakeAlerting } from '../../test/faces/fake-alerting.ts'
 import { startTestServer, type TestServer } from '../../test/faces/serving.ts'
-import { alertReport, alerts, channelTestResponse, deliveries, drill, silences } from '../api/alerts.ts'
+import {
+  alertListSchema,
+  alertReportSchema,
+  channelTestResponse,
+  deliveryListSchema,
+  drillSchema,
+  silenceListSchema,
+} from '../api/alerts.ts'
 
 let served: TestServer
 let alerting: FakeAlerting
@@ -28,7 +35,7 @@ describe('alerts', () => {
     expect(firing.out).not.toContain('ProxmoxBackupFailed')
     expect((await ask('list', '--all')).out).toContain('ProxmoxBackupFailed')
     expect((await ask('list', '--limit', '1')).out).not.toContain('HostDown')
-    expect(alerts.parse(await json('list')).alerts.map(({ id }) => id)).toEqual([12, 11, 9])
+    expect(alertListSchema.parse(await json('list')).alerts.map(({ id }) => id)).toEqual([12, 11, 9])
     alerting.incidents = []
     expect((await ask('list')).out).toBe('No alert is firing.\n')
     expect((await ask('list', '--all')).out).toBe('No alerts have been recorded.\n')
@@ -37,18 +44,18 @@ describe('alerts', () => {
   it('alerts show prints one alert, or reports that it does not exist', async () => {
     const { code, out } = await ask('show', '11')
     expect([code, out]).toEqual([0, expect.stringMatching(/^11 {2}HostDown: pve2 is down\n/)])
-    expect(alertReport.parse(await json('show', '11')).inhibits).toBe(1)
+    expect(alertReportSchema.parse(await json('show', '11')).inhibits).toBe(1)
     expect(await ask('show', '99')).toEqual({ code: 1, out: '', err: 'There is no alert with ID 99.\n' })
   })
 
   it('alerts silences and alerts dead list the silences and dead letters', async () => {
     expect((await ask('silences')).out).toContain('host=nas')
-    expect(silences.parse(await json('silences')).silences).toHaveLength(2)
+    expect(silenceListSchema.parse(await json('silences')).silences).toHaveLength(2)
     alerting.silenced = []
     expect((await ask('silences')).out).toBe('Nothing is silenced.\n')
     expect((await ask('dead')).out).toContain('not-found: it answered 404: Unknown Webhook')
     expect((await ask('dead', '--channel', 'phone')).out).toBe('There are no dead letters (undeliverable messages).\n')
-    expect(deliveries.parse(await json('dead')).deliveries.map(({ id }) => id)).toEqual([22, 19])
+    expect(deliveryListSchema.parse(await json('dead')).deliveries.map(({ id }) => id)).toEqual([22, 19])
   })
 
   it.each([
@@ -122,7 +129,7 @@ describe('alerts', () => {
     expect(out).toMatch(/phone +ok +812 ms +read back/)
     expect(out).toMatch(/prometheus +FAILED +90 s/)
     expect(out).toContain('1 of 3 failed.')
-    expect(drill.parse(await json('drill')).ok).toBe(false)
+    expect(drillSchema.parse(await json('drill')).ok).toBe(false)
     alerting.legs = LEGS.slice(0, 2)
     expect(await ask('drill', '--channel', 'phone')).toMatchObject({ code: 0, err: '' })
     expect(alerting.asked.at(-1)).toEqual(['drill', 'phone'])

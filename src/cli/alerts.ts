@@ -1,12 +1,12 @@
 import type { DrillChannelResult } from '../api/alerts.ts'
-import { durationOf } from './arguments.ts'
+import { parseDurationOption } from './arguments.ts'
 import { type Cli, fail } from './cli.ts'
-import { clientOf, type Reply } from './client.ts'
+import { type Reply, resolveClient } from './client.ts'
 import type { Exit } from './exit-codes.ts'
 import { canonicalName } from './names.ts'
 import { requesterName } from './orders.ts'
 import { alertsTable, deadLettersTable, drillResultsTable, renderAlert, silencesTable } from './render/alerts.ts'
-import { type Canvas, canvasOf } from './text/canvas.ts'
+import { type Canvas, createCanvas } from './text/canvas.ts'
 import { sanitizeLine } from './text/paint.ts'
 
 type OutputOptions = { readonly json?: boolean }
@@ -15,7 +15,7 @@ export async function listAlerts(
   cli: Cli,
   options: OutputOptions & { readonly all?: boolean; readonly limit: number },
 ): Promise<Exit> {
-  const found = await clientOf(cli)
+  const found = await resolveClient(cli)
   if (!found.ok) return fail(cli, found)
   const { all, limit } = options
   const query = { limit, status: all === true ? undefined : 'firing' }
@@ -26,14 +26,14 @@ export async function listAlerts(
 }
 
 export async function showAlert(cli: Cli, id: number, options: OutputOptions): Promise<Exit> {
-  const found = await clientOf(cli)
+  const found = await resolveClient(cli)
   if (!found.ok) return fail(cli, found)
   const reply = await found.client.call('alert', { id })
   return printReply(cli, reply, options, renderAlert)
 }
 
 export async function listSilences(cli: Cli, options: OutputOptions): Promise<Exit> {
-  const found = await clientOf(cli)
+  const found = await resolveClient(cli)
   if (!found.ok) return fail(cli, found)
   return printReply(cli, await found.client.call('silences'), options, ({ silences }, canvas) =>
     silences.length === 0 ? 'Nothing is silenced.' : silencesTable(silences, canvas).join('\n'),
@@ -44,7 +44,7 @@ export async function listDeadLetters(
   cli: Cli,
   options: OutputOptions & { readonly channel?: string; readonly limit: number },
 ): Promise<Exit> {
-  const found = await clientOf(cli)
+  const found = await resolveClient(cli)
   if (!found.ok) return fail(cli, found)
   const { limit } = options
   const channel = await canonicalName(found.client, 'channel', options.channel)
@@ -64,14 +64,14 @@ function printReply<Value>(
 ): Exit {
   if (!reply.ok) return fail(cli, reply)
   const { terminal } = cli
-  terminal.out(json === true ? JSON.stringify(reply.value, null, 2) : render(reply.value, canvasOf(terminal)))
+  terminal.out(json === true ? JSON.stringify(reply.value, null, 2) : render(reply.value, createCanvas(terminal)))
   return 'ok'
 }
 
 type ActionResult = { readonly ok: boolean; readonly sentence: string }
 
 export async function acknowledgeAlert(cli: Cli, id: number, options: { readonly comment?: string }): Promise<Exit> {
-  const found = await clientOf(cli)
+  const found = await resolveClient(cli)
   if (!found.ok) return fail(cli, found)
   return printActionResult(
     cli,
@@ -84,11 +84,11 @@ export async function createSilence(
   matchers: readonly string[],
   options: { readonly for: string; readonly comment?: string },
 ): Promise<Exit> {
-  const lasting = await durationOf('--for', options.for)
-  if (!lasting.ok) return fail(cli, lasting)
-  const found = await clientOf(cli)
+  const duration = await parseDurationOption('--for', options.for)
+  if (!duration.ok) return fail(cli, duration)
+  const found = await resolveClient(cli)
   if (!found.ok) return fail(cli, found)
-  const body = { by: requesterName(cli.env), matchers, forMs: lasting.ms, comment: options.comment }
+  const body = { by: requesterName(cli.env), matchers, forMs: duration.ms, comment: options.comment }
   const reply = await found.client.call('silence', { body })
   const id = reply.ok && reply.value.ok ? reply.value.id : undefined
   return printActionResult(
@@ -99,7 +99,7 @@ export async function createSilence(
 }
 
 export async function removeSilence(cli: Cli, id: number): Promise<Exit> {
-  const found = await clientOf(cli)
+  const found = await resolveClient(cli)
   if (!found.ok) return fail(cli, found)
   return printActionResult(cli, await found.client.call('endSilence', { id, body: { by: requesterName(cli.env) } }))
 }
@@ -109,25 +109,25 @@ export async function replayDeadLetters(
   ids: readonly number[],
   { channel, all }: { readonly channel?: string; readonly all?: boolean },
 ): Promise<Exit> {
-  const ways = [ids.length > 0, channel !== undefined, all === true].filter((given) => given).length
-  if (ways !== 1) {
+  const selectorCount = [ids.length > 0, channel !== undefined, all === true].filter((isSet) => isSet).length
+  if (selectorCount !== 1) {
     const sentence = 'Specify exactly one of: IDs from `alerts dead`, --channel NAME, or --all.'
     return fail(cli, { exit: 'usage', sentence })
   }
-  const found = await clientOf(cli)
+  const found = await resolveClient(cli)
   if (!found.ok) return fail(cli, found)
-  const named = await canonicalName(found.client, 'channel', channel)
-  const body = { by: requesterName(cli.env), channel: named, ids: ids.length > 0 ? ids : undefined }
+  const channelName = await canonicalName(found.client, 'channel', channel)
+  const body = { by: requesterName(cli.env), channel: channelName, ids: ids.length > 0 ? ids : undefined }
   return printActionResult(cli, await found.client.call('replay', { body }))
 }
 
 /**
  * Prints the watchdog's response. The text is sanitized because it may contain untrusted input, such as an alert name.
  */
-function printActionResult(cli: Cli, reply: Reply<ActionResult>, more = ''): Exit {
+function printActionResult(cli: Cli, reply: Reply<ActionResult>, suffix = ''): Exit {
   if (!reply.ok) return fail(cli, reply)
   if (!reply.value.ok) return fail(cli, { exit: 'no', sentence: `Refused: ${sanitizeLine(reply.value.sentence)}` })
-  cli.terminal.out(`${sanitizeLine(reply.value.sentence)}${more}`)
+  cli.terminal.out(`${sanitizeLine(reply.value.sentence)}${suffix}`)
   return 'ok'
 }
 
@@ -139,7 +139,7 @@ type ChannelTestOptions = { readonly channel?: string; readonly json?: boolean }
 const DRILL_TIMEOUT_MS = 15 * 60_000
 
 export async function testChannels(cli: Cli, options: ChannelTestOptions): Promise<Exit> {
-  const found = await clientOf(cli)
+  const found = await resolveClient(cli)
   if (!found.ok) return fail(cli, found)
   const { json } = options
   const channel = await canonicalName(found.client, 'channel', options.channel)
@@ -148,7 +148,7 @@ export async function testChannels(cli: Cli, options: ChannelTestOptions): Promi
 }
 
 export async function runAlertDrill(cli: Cli, options: ChannelTestOptions): Promise<Exit> {
-  const found = await clientOf(cli)
+  const found = await resolveClient(cli)
   if (!found.ok) return fail(cli, found)
   const { json } = options
   const channel = await canonicalName(found.client, 'channel', options.channel)
@@ -163,18 +163,18 @@ function printChannelResults(
   cli: Cli,
   reply: Reply<{ readonly ok: boolean; readonly legs: readonly DrillChannelResult[] }>,
   json: boolean | undefined,
-  success: string,
+  successText: string,
 ): Exit {
   if (!reply.ok) return fail(cli, reply)
   const { terminal } = cli
   const { ok, legs } = reply.value
   if (json === true) terminal.out(JSON.stringify(reply.value, null, 2))
   else {
-    const failed = legs.filter((leg) => !leg.ok).length
-    const all = legs.length === 1 ? 'The channel' : `All ${legs.length}`
-    const sum = failed === 0 ? `${all} ${success}.` : `${failed} of ${legs.length} failed.`
-    const canvas = canvasOf(terminal)
-    terminal.out([...drillResultsTable(legs, canvas), '', canvas.paint(ok ? 'green' : 'red', sum)].join('\n'))
+    const failedCount = legs.filter((result) => !result.ok).length
+    const subject = legs.length === 1 ? 'The channel' : `All ${legs.length}`
+    const summary = failedCount === 0 ? `${subject} ${successText}.` : `${failedCount} of ${legs.length} failed.`
+    const canvas = createCanvas(terminal)
+    terminal.out([...drillResultsTable(legs, canvas), '', canvas.paint(ok ? 'green' : 'red', summary)].join('\n'))
   }
   return ok ? 'ok' : 'no'
 }

@@ -1,5 +1,5 @@
 import { type Command, InvalidArgumentError } from 'commander'
-import { closestMatch } from '../config/problems/nearest.ts'
+import { closestMatch } from '../config/problems/closest-match.ts'
 import type { Calendar } from '../core/history/calendar.ts'
 import type { Failure, Result } from '../core/result.ts'
 import type { Exit } from './exit-codes.ts'
@@ -11,7 +11,7 @@ type ParsedDuration = Result<{ ms: number }, Failure<{ exit: Exit }>>
 /**
  * Parses a duration option such as `2h` into milliseconds. The parser is imported lazily because zod is slow to load.
  */
-export async function durationOf(option: string, text: string): Promise<ParsedDuration> {
+export async function parseDurationOption(option: string, text: string): Promise<ParsedDuration> {
   const { parseDuration } = await import('../config/values.ts')
   const ms = parseDuration(text)
   if (ms !== undefined && ms >= 1000 && ms <= MAX_DURATION_MS) return { ok: true, ms: Math.round(ms) }
@@ -20,7 +20,7 @@ export async function durationOf(option: string, text: string): Promise<ParsedDu
 }
 
 /** Returns a commander parser for a whole number from `min` to `max`. */
-export function numberArgument(min: number, max: number): (text: string) => number {
+export function createIntegerParser(min: number, max: number): (text: string) => number {
   return (text) => {
     const value = Number(text)
     if (/^\d+$/.test(text) && value >= min && value <= max) return value
@@ -29,13 +29,13 @@ export function numberArgument(min: number, max: number): (text: string) => numb
 }
 
 /** Collects the values of a repeatable commander option. */
-export function collectRepeatedOption(text: string, before: readonly string[] = []): string[] {
-  return [...before, text]
+export function collectRepeatedOption(text: string, previous: readonly string[] = []): string[] {
+  return [...previous, text]
 }
 
 /** A calendar that uses this machine's time zone, or the time zone set in the TZ variable. */
 export const localCalendar: Calendar = {
-  civil(wallMs) {
+  toLocalTime(wallMs) {
     const date = new Date(wallMs)
     return {
       year: date.getFullYear(),
@@ -55,15 +55,15 @@ export const localCalendar: Calendar = {
  * Makes a command group (such as `outlets`) report a misspelled subcommand as an unknown command. Otherwise commander
  * would pass the word to the default subcommand (`outlets list`) and report "too many arguments".
  */
-export function rejectUnknownSubcommands(group: Command, byDefault: Command): Command {
-  return byDefault.allowExcessArguments().hook('preAction', ({ args }) => {
-    const [word] = args
-    if (word === undefined) return
-    const near = closestMatch(
-      word,
-      group.commands.map((each) => each.name()),
+export function rejectUnknownSubcommands(group: Command, defaultCommand: Command): Command {
+  return defaultCommand.allowExcessArguments().hook('preAction', ({ args }) => {
+    const [subcommand] = args
+    if (subcommand === undefined) return
+    const suggestion = closestMatch(
+      subcommand,
+      group.commands.map((command) => command.name()),
     )
-    const hint = near === undefined ? '' : `\n(Did you mean ${near}?)`
-    group.error(`error: unknown command '${word}'${hint}`, { code: 'commander.unknownCommand' })
+    const hint = suggestion === undefined ? '' : `\n(Did you mean ${suggestion}?)`
+    group.error(`error: unknown command '${subcommand}'${hint}`, { code: 'commander.unknownCommand' })
   })
 }

@@ -2,11 +2,11 @@ import { existsSync, readFileSync } from 'node:fs'
 import { request } from 'node:http'
 import { dirname, join, resolve } from 'node:path'
 import type { z } from 'zod'
-import { apiError } from '../api/errors.ts'
+import { apiErrorSchema } from '../api/errors.ts'
 import { withBothNames } from '../api/former-names.ts'
 import { ROUTES, type RouteName } from '../api/routes.ts'
 import { SOCKET_NAME } from '../api/socket-name.ts'
-import { DEFAULT_CONFIG_FILES, DEFAULT_STATE_DIRECTORY, locateFile } from '../config/locate.ts'
+import { DEFAULT_CONFIG_FILES, DEFAULT_STATE_DIRECTORY, locateConfigFile } from '../config/locate.ts'
 import { parseJson } from '../core/json.ts'
 import type { Failure, Result } from '../core/result.ts'
 import { exchange } from '../io/http-client/exchange.ts'
@@ -45,12 +45,13 @@ export class Client {
 
   async call<Name extends RouteName>(name: Name, options: CallOptions = {}): Promise<Reply<RouteResponse<Name>>> {
     const route = ROUTES[name]
-    const answer = await this.#send(route.method, buildRequestPath(route.path, options), options)
-    if (!answer.ok) return answer
-    const { status, text } = answer.value
+    const response = await this.#send(route.method, buildRequestPath(route.path, options), options)
+    if (!response.ok) return response
+    const { status, text } = response.value
     const body = parseJson(text)
     if (body === undefined) return this.#incompatibleServerError('its response is not JSON')
-    if (status >= 400 && !('noWith' in route && route.noWith === status)) return this.#failureFromResponse(status, body)
+    if (status >= 400 && !('refusalStatus' in route && route.refusalStatus === status))
+      return this.#failureFromResponse(status, body)
     const parsed = route.answer.safeParse(withBothNames(name, body))
     // Parsing drops the deprecated field names from the response. They are added back here, because `--json` must still
     // print them.
@@ -60,14 +61,14 @@ export class Client {
   }
 
   #failureFromResponse(status: number, body: unknown): CliFailure {
-    const error = apiError.safeParse(body)
+    const error = apiErrorSchema.safeParse(body)
     if (!error.success) return this.#incompatibleServerError(`it returned status ${status}`)
     const exit = status === 503 ? 'unavailable' : status >= 500 ? 'software' : 'no'
     return { ok: false, exit, sentence: error.data.error.sentence }
   }
 
-  #incompatibleServerError(what: string): CliFailure {
-    const sentence = `The program listening on ${this.path} is not compatible with this version (${what}). If you have just upgraded, restart the watchdog.`
+  #incompatibleServerError(reason: string): CliFailure {
+    const sentence = `The program listening on ${this.path} is not compatible with this version (${reason}). If you have just upgraded, restart the watchdog.`
     return { ok: false, exit: 'protocol', sentence }
   }
 
@@ -75,29 +76,35 @@ export class Client {
     const body = options.body === undefined ? undefined : JSON.stringify(options.body)
     const headers = body === undefined ? {} : { 'content-type': 'application/json' }
     const open = () => request({ socketPath: this.path, method, path, headers, agent: false })
-    const end = await exchange(open, { body, timeoutMs: options.timeoutMs ?? TIMEOUT_MS, maxBytes: MAX_RESPONSE_BYTES })
-    if (end.ok) return { ok: true, value: { status: end.incoming.statusCode ?? 0, text: end.text } }
-    const code = end.cause === 'timeout' ? 'ETIMEDOUT' : end.cause === 'too-large' ? 'EMSGSIZE' : end.detail
-    return connectionFailure(this.path, { code, message: end.cause })
+    const result = await exchange(open, {
+      body,
+      timeoutMs: options.timeoutMs ?? TIMEOUT_MS,
+      maxBytes: MAX_RESPONSE_BYTES,
+    })
+    if (result.ok) return { ok: true, value: { status: result.incoming.statusCode ?? 0, text: result.text } }
+    const code = result.cause === 'timeout' ? 'ETIMEDOUT' : result.cause === 'too-large' ? 'EMSGSIZE' : result.detail
+    return connectionFailure(this.path, { code, message: result.cause })
   }
 }
 
 export function buildRequestPath(path: string, { host, cluster, node, id, query = {} }: CallOptions): string {
-  const address = path
+  const resolvedPath = path
     .replace(':host', encodeURIComponent(host ?? ''))
     .replace(':cluster', encodeURIComponent(cluster ?? ''))
     .replace(':node', encodeURIComponent(node ?? ''))
     .replace(':id', `${id ?? ''}`)
-  const given = Object.entries(query).flatMap(([key, value]) => (value === undefined ? [] : [[key, `${value}`]]))
-  return given.length === 0 ? address : `${address}?${new URLSearchParams(given as [string, string][])}`
+  const queryParams = Object.entries(query).flatMap(([key, value]) => (value === undefined ? [] : [[key, `${value}`]]))
+  return queryParams.length === 0
+    ? resolvedPath
+    : `${resolvedPath}?${new URLSearchParams(queryParams as [string, string][])}`
 }
 
 /**
- * Returns a client for the watchdog's control socket. If `withLab` is false, it never falls back to the socket of a
+ * Returns a client for the watchdog's control socket. If `allowLab` is false, it never falls back to the socket of a
  * running simulation (`lab`).
  */
-export async function clientOf(cli: Cli, withLab = true): Promise<Result<{ client: Client }, CliFailure>> {
-  const found = await stateDirectory(cli, withLab)
+export async function resolveClient(cli: Cli, allowLab = true): Promise<Result<{ client: Client }, CliFailure>> {
+  const found = await resolveStateDirectory(cli, allowLab)
   return found.ok ? { ok: true, client: new Client(join(found.directory, SOCKET_NAME)) } : found
 }
 
@@ -150,20 +157,20 @@ type StateDirectoryResult = Result<{ directory: string }, CliFailure>
 
 /**
  * Finds the watchdog's state directory. It tries `--state-directory`, the configuration file, STATE_DIRECTORY and the
- * default path, in that order. If no watchdog is there and `withLab` is set, it falls back to this user's running lab.
+ * default path, in that order. If no watchdog is there and `allowLab` is set, it falls back to this user's running lab.
  *
  * An unreadable configuration file is an error only if it was named explicitly.
  */
-export async function stateDirectory(cli: Cli, withLab = true): Promise<StateDirectoryResult> {
-  const { stateDirectory: given, config, lab } = cli.globals()
-  if (given !== undefined) return { ok: true, directory: resolve(given) }
-  if (lab !== undefined && withLab) return labStateDirectory(cli)
-  const located = locateFile(config, cli.env, existsSync)
+export async function resolveStateDirectory(cli: Cli, allowLab = true): Promise<StateDirectoryResult> {
+  const { stateDirectory: directoryOption, config, lab } = cli.globals()
+  if (directoryOption !== undefined) return { ok: true, directory: resolve(directoryOption) }
+  if (lab !== undefined && allowLab) return resolveLabStateDirectory(cli)
+  const located = locateConfigFile(config, cli.env, existsSync)
   if (located.how !== 'none') {
-    const read = await readStateDirectory(located.file)
-    if ('directory' in read && read.directory !== undefined) return { ok: true, directory: read.directory }
-    if ('sentence' in read && located.how === 'named') {
-      return { ok: false, exit: 'configuration', sentence: read.sentence }
+    const result = await readStateDirectory(located.file)
+    if ('directory' in result && result.directory !== undefined) return { ok: true, directory: result.directory }
+    if ('sentence' in result && located.how === 'named') {
+      return { ok: false, exit: 'configuration', sentence: result.sentence }
     }
   }
   // systemd may pass a colon-separated list. The first entry is used.
@@ -172,20 +179,20 @@ export async function stateDirectory(cli: Cli, withLab = true): Promise<StateDir
   if (located.how !== 'none' || existsSync(join(DEFAULT_STATE_DIRECTORY, SOCKET_NAME))) {
     return { ok: true, directory: DEFAULT_STATE_DIRECTORY }
   }
-  if (!withLab) return { ok: true, directory: DEFAULT_STATE_DIRECTORY }
-  const found = await labStateDirectory(cli)
+  if (!allowLab) return { ok: true, directory: DEFAULT_STATE_DIRECTORY }
+  const found = await resolveLabStateDirectory(cli)
   return found.ok ? found : { ok: true, directory: DEFAULT_STATE_DIRECTORY }
 }
 
-async function labStateDirectory(cli: Cli): Promise<StateDirectoryResult> {
-  const { selectLab } = await import('./chosen-lab.ts')
+async function resolveLabStateDirectory(cli: Cli): Promise<StateDirectoryResult> {
+  const { selectLab } = await import('./select-lab.ts')
   const found = await selectLab(cli, ({ state }) => join(state, SOCKET_NAME))
   return found.ok ? { ok: true, directory: found.paths.state } : found
 }
 
 /** Reads only `stateDirectory` from the file, so that errors elsewhere in it do not prevent reaching the watchdog. */
 async function readStateDirectory(file: string): Promise<{ directory: string | undefined } | { sentence: string }> {
-  const { decodeText } = await import('../config/saved-text.ts')
+  const { decodeText } = await import('../config/text-encoding.ts')
   let text: string
   try {
     text = decodeText(readFileSync(file))
@@ -197,9 +204,11 @@ async function readStateDirectory(file: string): Promise<{ directory: string | u
   // commands.
   if (!text.includes('stateDirectory')) return { directory: undefined }
   const { parseDocument } = await import('yaml')
-  const written = parseDocument(text)
+  const document = parseDocument(text)
   // If the file is not valid YAML, parse it again without invisible characters, as the daemon does.
-  const { normalizePastedText } = await import('../config/slips/as-seen.ts')
-  const value = (written.errors.length === 0 ? written : parseDocument(normalizePastedText(text))).get('stateDirectory')
+  const { normalizePastedText } = await import('../config/typos/normalize.ts')
+  const value = (document.errors.length === 0 ? document : parseDocument(normalizePastedText(text))).get(
+    'stateDirectory',
+  )
   return { directory: typeof value === 'string' && value !== '' ? resolve(dirname(file), value) : undefined }
 }

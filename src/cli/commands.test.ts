@@ -8,9 +8,9 @@ import { run } from '../../test/faces/command-line.ts'
 import { FakeDaemon } from '../../test/faces/fake-daemon.ts'
 import { startTestServer, type TestServer } from '../../test/faces/serving.ts'
 import { healthySiteState, powerCyclingState } from '../../test/faces/situation.ts'
-import { events as eventsSchema } from '../api/events.ts'
-import { outlets } from '../api/power.ts'
-import { hostReport, status } from '../api/status.ts'
+import { eventListSchema as eventsSchema } from '../api/events.ts'
+import { outletsResponse } from '../api/power.ts'
+import { hostReportSchema, statusResponse } from '../api/status.ts'
 
 let served: TestServer
 let daemon: FakeDaemon
@@ -34,12 +34,12 @@ describe('commands that read', () => {
     expect(out).toContain('Power cycle of pve2 for automatic recovery')
     expect(out).not.toContain('\u001b')
     const json = await ask('status', '--json')
-    expect(status.parse(JSON.parse(json.out)).operations[0]?.id).toBe('plan-9')
+    expect(statusResponse.parse(JSON.parse(json.out)).operations[0]?.id).toBe('plan-9')
   })
 
   it('explain describes a host, and reports an unknown one', async () => {
     expect((await ask('explain', 'PVE2')).out).toMatch(/^pve2 has been down for /)
-    expect(hostReport.parse(JSON.parse((await ask('explain', 'pve2', '--json')).out)).host.name).toBe('pve2')
+    expect(hostReportSchema.parse(JSON.parse((await ask('explain', 'pve2', '--json')).out)).host.name).toBe('pve2')
     expect(await ask('explain', 'pve9')).toEqual({ code: 1, out: '', err: 'There is no host named pve9.\n' })
   })
 
@@ -62,7 +62,7 @@ describe('commands that read', () => {
 
   it('outlets list prints a table, or JSON with --json', async () => {
     expect((await ask('outlets', 'list')).out).toContain('strip/4        nas    Plug 5  on     38.0 W')
-    expect(outlets.parse(JSON.parse((await ask('outlets', 'list', '--json')).out)).outlets).toHaveLength(6)
+    expect(outletsResponse.parse(JSON.parse((await ask('outlets', 'list', '--json')).out)).outlets).toHaveLength(6)
   })
 
   it('health exits with 0 only if the watchdog is healthy', async () => {

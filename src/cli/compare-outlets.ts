@@ -1,13 +1,13 @@
 import { join } from 'node:path'
-import { parseSituation } from '../api/situation.ts'
 import { SOCKET_NAME } from '../api/socket-name.ts'
+import { parseStateSnapshot } from '../api/state-snapshot.ts'
 import { lookUpDriver, REGISTRIES } from '../app/registry.ts'
 import type { Configuration, PowerDeviceConfiguration } from '../config/configuration.ts'
 import { toPolicy } from '../config/policy.ts'
-import { type OutletFacts, outletConflicts, remedyFor } from '../core/power/outlet-conflicts.ts'
-import { outletFaults } from '../core/power/outlet-faults.ts'
+import { getConflictRemedy, listOutletConflicts, type OutletFacts } from '../core/power/outlet-conflicts.ts'
+import { listOutletFaults } from '../core/power/outlet-faults.ts'
 import { outletKey } from '../core/state/features/power.ts'
-import { policyIndex } from '../core/state/policy-index.ts'
+import { getPolicyIndex } from '../core/state/policy-index.ts'
 import type { PinnedDeviceIdentity } from '../core/state/types.ts'
 import { outletsPoweringHosts, withUnlistedOutlets } from '../engine/unlisted-outlets.ts'
 import type { DeviceIdentity, PowerDevice } from '../ports/power-device.ts'
@@ -19,39 +19,43 @@ const QUERY_TIMEOUT_MS = 20_000
 export type OutletComparison = {
   readonly doubts: readonly { readonly code: string; readonly sentence: string; readonly remedy: string }[]
   /** One message for each device that could not be compared, with the reason. */
-  readonly unheard: readonly string[]
+  readonly comparisonErrors: readonly string[]
 }
 
 /**
  * Compares the outlet names reported by the power devices with the configuration. Devices are contacted only if
- * `asksDevices` is set. Otherwise the names come from the watchdog's state.
+ * `queryDevices` is set. Otherwise the names come from the watchdog's state.
  */
-export async function compareOutlets(configuration: Configuration, asksDevices: boolean): Promise<OutletComparison> {
+export async function compareOutlets(configuration: Configuration, queryDevices: boolean): Promise<OutletComparison> {
   const policy = toPolicy(configuration)
-  const heard = await loadStoredOutletState(configuration.stateDirectory)
-  const pins: Record<string, PinnedDeviceIdentity> = { ...heard.pins }
-  const unheard: string[] = []
+  const storedState = await loadStoredOutletState(configuration.stateDirectory)
+  const pins: Record<string, PinnedDeviceIdentity> = { ...storedState.pins }
+  const comparisonErrors: string[] = []
   const faults: OutletComparison['doubts'][number][] = []
   for (const device of configuration.powerDevices) {
-    const feeding = outletsPoweringHosts(policy, device.name)
-    if (feeding.length === 0) continue
-    const asked = asksDevices ? await queryDevice(device, feeding) : undefined
-    if (typeof asked === 'object') {
-      pins[device.name] = asked.pin
-      for (const reading of asked.outlets) {
+    const hostOutlets = outletsPoweringHosts(policy, device.name)
+    if (hostOutlets.length === 0) continue
+    const queryResult = queryDevices ? await queryDevice(device, hostOutlets) : undefined
+    if (typeof queryResult === 'object') {
+      pins[device.name] = queryResult.pin
+      for (const reading of queryResult.outlets) {
         const ref = { device: device.name, outlet: reading.outlet }
-        const [host] = policyIndex(policy).hostsOfOutlet(outletKey(ref))
-        if (host !== undefined) faults.push(...outletFaults(ref, host.name, reading))
+        const [host] = getPolicyIndex(policy).hostsOnOutlet(outletKey(ref))
+        if (host !== undefined) faults.push(...listOutletFaults(ref, host.name, reading))
       }
-    } else if (asked !== undefined) unheard.push(asked)
-    else if (pins[device.name] === undefined && (await createDevice(device)).listsAll === true)
-      unheard.push(notComparedMessage(device))
+    } else if (queryResult !== undefined) comparisonErrors.push(queryResult)
+    else if (pins[device.name] === undefined && (await createDevice(device)).listsAllOutlets === true)
+      comparisonErrors.push(notComparedMessage(device))
   }
-  const facts: OutletFacts = { policy, pins, hosts: heard.hosts }
-  const doubts = policy.hosts.flatMap((host) =>
-    outletConflicts(facts, host).map(({ code, sentence }) => ({ code, sentence, remedy: remedyFor(code, host.name) })),
+  const facts: OutletFacts = { policy, pins, hosts: storedState.hosts }
+  const conflicts = policy.hosts.flatMap((host) =>
+    listOutletConflicts(facts, host).map(({ code, sentence }) => ({
+      code,
+      sentence,
+      remedy: getConflictRemedy(code, host.name),
+    })),
   )
-  return { doubts: [...doubts, ...faults], unheard }
+  return { doubts: [...conflicts, ...faults], comparisonErrors }
 }
 
 function createDevice({ name, driver, settings }: PowerDeviceConfiguration): Promise<PowerDevice> {
@@ -68,8 +72,8 @@ function notComparedMessage({ name }: PowerDeviceConfiguration): string {
  */
 async function loadStoredOutletState(directory: string): Promise<Pick<OutletFacts, 'pins' | 'hosts'>> {
   const reply = await new Client(join(directory, SOCKET_NAME)).call('export')
-  const exported = reply.ok ? parseSituation(reply.value) : undefined
-  if (exported?.ok === true) return exported.situation.state
+  const exported = reply.ok ? parseStateSnapshot(reply.value) : undefined
+  if (exported?.ok === true) return exported.snapshot.state
   const opened = openOffline(directory)
   const loaded = opened.ok ? opened.state.load() : undefined
   if (opened.ok) opened.state.close()
@@ -77,25 +81,25 @@ async function loadStoredOutletState(directory: string): Promise<Pick<OutletFact
 }
 
 /** Queries a power device and returns its identity and outlets. On failure it returns the error message. */
-async function queryDevice(configuration: PowerDeviceConfiguration, feeding: readonly string[]) {
+async function queryDevice(configuration: PowerDeviceConfiguration, hostOutlets: readonly string[]) {
   const device = await createDevice(configuration)
   const found = await device.identify(AbortSignal.timeout(QUERY_TIMEOUT_MS))
   const signal = AbortSignal.timeout(QUERY_TIMEOUT_MS + configuration.slowestCommandMs)
-  const outlets = found.ok ? await withUnlistedOutlets(device, found.value.outlets, feeding, signal) : []
+  const outlets = found.ok ? await withUnlistedOutlets(device, found.value.outlets, hostOutlets, signal) : []
   await device.close()
   return found.ok
-    ? { pin: toPinnedIdentity(device.name, found.value, device.listsAll === true), outlets }
+    ? { pin: toPinnedIdentity(device.name, found.value, device.listsAllOutlets === true), outlets }
     : found.error.sentence
 }
 
 function toPinnedIdentity(
   device: string,
   { deviceId, model, outlets }: DeviceIdentity,
-  areAll: boolean,
+  listsAllOutlets: boolean,
 ): PinnedDeviceIdentity {
   const aliases = Object.fromEntries(
     outlets.flatMap(({ outlet, alias }) => (alias === undefined ? [] : [[outlet, alias]])),
   )
-  const all = areAll ? { outlets: outlets.map(({ outlet }) => outlet) } : {}
-  return { device, deviceId, model, at: { wallMs: 0, bootId: '', monoMs: 0 }, aliases, ...all }
+  const outletList = listsAllOutlets ? { outlets: outlets.map(({ outlet }) => outlet) } : {}
+  return { device, deviceId, model, at: { wallMs: 0, bootId: '', monoMs: 0 }, aliases, ...outletList }
 }

@@ -3,7 +3,7 @@ import { formatProblems } from '../config/problem.ts'
 import type { Cli } from './cli.ts'
 
 /** Loads the configuration for a command. Import this module lazily, because the schema is slow to load. */
-export function configurationOf(cli: Cli) {
+export function loadCliConfiguration(cli: Cli) {
   const loaded = loadConfiguration({ env: cli.env, file: cli.globals().config })
   return loaded.ok ? loaded : ({ ok: false, exit: 'configuration', sentence: formatProblems(loaded.problems) } as const)
 }

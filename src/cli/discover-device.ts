@@ -1,6 +1,6 @@
 import { parseDocument } from 'yaml'
 import { REGISTRIES } from '../app/registry.ts'
-import { SecretMissing, secretsOf } from '../config/secret.ts'
+import { collectSecrets, SecretMissing } from '../config/secret.ts'
 import { isRecord } from '../core/json.ts'
 import type { Result } from '../core/result.ts'
 import type {
@@ -38,12 +38,12 @@ const usageError = (sentence: string): CliFailure => ({ ok: false, exit: 'usage'
 /** Returns the driver that `--driver` names, with its setup module loaded. */
 export async function loadDriver(name: string): Promise<Result<DriverWithSetup, CliFailure>> {
   const drivers = Object.values(REGISTRIES.drivers)
-  const driver = drivers.find((each) => each.driver === name)
+  const driver = drivers.find((candidate) => candidate.driver === name)
   if (driver?.setup !== undefined) return { ok: true, driver, setup: await driver.setup() }
   if (driver !== undefined)
     return usageError(`The ${name} driver must be configured manually: see docs/power-devices.md.`)
-  const known = drivers.filter(({ setup }) => setup !== undefined).map((each) => each.driver)
-  return usageError(`--driver ${name}: expected one of ${known.join(', ')}.`)
+  const driverNames = drivers.filter(({ setup }) => setup !== undefined).map((candidate) => candidate.driver)
+  return usageError(`--driver ${name}: expected one of ${driverNames.join(', ')}.`)
 }
 
 /** Identifies one device. The secret comes from the driver's environment variable or from a prompt. */
@@ -53,26 +53,26 @@ export async function discoverDevice(
   options: DeviceOptions,
 ): Promise<DeviceDiscoveryResult> {
   if (/^(?:\w+:\/\/[^/]*|[^/@]*:[^/]*)@/.test(address)) return usageError('The address must not contain credentials.')
-  const kind = await loadDriver(options.driver ?? DEFAULT_DRIVER)
-  if (!kind.ok) return kind
-  const given = parseSettingOverrides(options)
-  if (!given.ok) return given
-  const { login } = kind.setup
+  const loadedDriver = await loadDriver(options.driver ?? DEFAULT_DRIVER)
+  if (!loadedDriver.ok) return loadedDriver
+  const parsed = parseSettingOverrides(options)
+  if (!parsed.ok) return parsed
+  const { login } = loadedDriver.setup
   const username = options.username ?? (cli.env[login.usernameVariable ?? ''] || undefined)
-  const target = { address, port: options.port, username, overrides: given.overrides }
-  const hasOwnSecret = login.secret in given.overrides
+  const target = { address, port: options.port, username, overrides: parsed.overrides }
+  const hasSecretOverride = login.secret in parsed.overrides
   const isOnDemand = login.needed === 'on-demand'
   const needsSecret = login.needed === 'always' || username !== undefined || (isOnDemand && process.env[login.variable])
-  const askWithSecret = async () =>
+  const inspectWithSecret = async () =>
     (await promptForSecret(cli, login, username ?? address)) ??
-    inspectDevice(kind, { ...target, secret: { env: login.variable } })
-  const found = await (needsSecret && !hasOwnSecret ? askWithSecret() : inspectDevice(kind, target))
+    inspectDevice(loadedDriver, { ...target, secret: { env: login.variable } })
+  const found = await (needsSecret && !hasSecretOverride ? inspectWithSecret() : inspectDevice(loadedDriver, target))
   if (found.ok) return found
   if (found.exit === 'unavailable' && options.driver === undefined) {
     return withHint(found, 'If it is not a Kasa or Tapo device, specify its type with --driver.')
   }
-  if (found.exit !== 'noPermission' || needsSecret || hasOwnSecret) return found
-  return isOnDemand && cli.terminal.canAsk ? askWithSecret() : withHint(found, login.hint)
+  if (found.exit !== 'noPermission' || needsSecret || hasSecretOverride) return found
+  return isOnDemand && cli.terminal.canPrompt ? inspectWithSecret() : withHint(found, login.hint)
 }
 
 function withHint(failure: CliFailure, hint: string): CliFailure {
@@ -105,17 +105,20 @@ function parseYamlValue(text: string): unknown {
 }
 
 async function inspectDevice({ driver, setup }: DriverWithSetup, target: SetupTarget): Promise<DeviceDiscoveryResult> {
-  const own = await setup.section(target)
-  if (!own.ok) return own.error.code === 'not-supported' ? usageError(own.error.sentence) : toCliFailure(own.error)
+  const defaultSection = await setup.section(target)
+  if (!defaultSection.ok)
+    return defaultSection.error.code === 'not-supported'
+      ? usageError(defaultSection.error.sentence)
+      : toCliFailure(defaultSection.error)
   const section = [
-    ...own.value.filter(({ key }) => !Object.hasOwn(target.overrides, key)),
+    ...defaultSection.value.filter(({ key }) => !Object.hasOwn(target.overrides, key)),
     ...Object.entries(target.overrides).map(([key, value]) => ({
       key,
-      value: applyOverride(own.value.find((each) => each.key === key)?.value, value),
+      value: applyOverride(defaultSection.value.find((entry) => entry.key === key)?.value, value),
     })),
   ]
-  const written = section.flatMap(({ key, value }) => (value === undefined ? [] : [[key, value]]))
-  const parsed = (setup.hubSchema ?? driver.schema).safeParse(Object.fromEntries(written))
+  const definedEntries = section.flatMap(({ key, value }) => (value === undefined ? [] : [[key, value]]))
+  const parsed = (setup.hubSchema ?? driver.schema).safeParse(Object.fromEntries(definedEntries))
   if (!parsed.success) {
     const problems = parsed.error.issues.map(({ path, message }) => [...path, message].join(': '))
     return usageError(`These settings are not valid for the ${driver.driver} driver: ${problems.join('; ')}.`)
@@ -123,21 +126,23 @@ async function inspectDevice({ driver, setup }: DriverWithSetup, target: SetupTa
   const settings = parsed.data
   const missing = findMissingSecret(settings)
   if (missing !== undefined) return usageError(`The ${setup.login.secret} is missing: ${missing}.`)
-  const seen = await (setup.inspect?.(settings) ?? readIdentity({ driver, setup }, settings))
-  return seen.ok ? { ok: true, driver, setup, identity: seen.value, section } : toCliFailure(seen.error)
+  const inspection = await (setup.inspect?.(settings) ?? readIdentity({ driver, setup }, settings))
+  return inspection.ok
+    ? { ok: true, driver, setup, identity: inspection.value, section }
+    : toCliFailure(inspection.error)
 }
 
 /**
  * Applies a value given with `--set` to a device setting. A map, such as a fence agent's options, is merged with the
  * existing map. Any other value, including a secret reference, replaces the existing one.
  */
-function applyOverride(own: unknown, given: unknown): unknown {
-  return isRecord(own) && !('env' in own) && isRecord(given) ? { ...own, ...given } : given
+function applyOverride(current: unknown, override: unknown): unknown {
+  return isRecord(current) && !('env' in current) && isRecord(override) ? { ...current, ...override } : override
 }
 
 function findMissingSecret(settings: unknown): string | undefined {
   try {
-    for (const { secret } of secretsOf(settings)) secret.reveal()
+    for (const { secret } of collectSecrets(settings)) secret.reveal()
     return undefined
   } catch (error) {
     if (error instanceof SecretMissing) return error.message
@@ -161,11 +166,11 @@ function toCliFailure({ code, sentence }: DeviceError): CliFailure {
 async function promptForSecret(cli: Cli, login: DeviceSetup['login'], owner: string): Promise<CliFailure | undefined> {
   const { variable, secret } = login
   if (process.env[variable]) return undefined
-  if (!cli.terminal.canAsk) return usageError(`Cannot prompt for the ${secret} without a terminal: set ${variable}.`)
-  const { askSecret } = await import('./ask.ts')
-  const typed = await askSecret(`${secret === 'token' ? 'Token' : 'Password'} for ${owner}`)
-  if (typed === undefined || typed === '')
+  if (!cli.terminal.canPrompt) return usageError(`Cannot prompt for the ${secret} without a terminal: set ${variable}.`)
+  const { promptSecret } = await import('./prompt.ts')
+  const input = await promptSecret(`${secret === 'token' ? 'Token' : 'Password'} for ${owner}`)
+  if (input === undefined || input === '')
     return usageError(`No ${secret} was entered, so the device was not contacted.`)
-  process.env[variable] = typed
+  process.env[variable] = input
   return undefined
 }

@@ -1,5 +1,5 @@
 import { Document, isScalar, visit } from 'yaml'
-import { openApiDocument } from '../api/openapi.ts'
+import { buildOpenApiDocument } from '../api/openapi.ts'
 import { renderCodesReference } from '../api/reference.ts'
 import { renderMetricsReference } from '../http/metrics/reference.ts'
 import { renderExitCodesReference } from './exit-codes.ts'
@@ -17,7 +17,7 @@ export function generatedDocuments(): Readonly<Record<string, string>> {
 }
 
 function renderOpenApi(): string {
-  const document = new Document(openApiDocument(), { aliasDuplicateObjects: false })
+  const document = new Document(buildOpenApiDocument(), { aliasDuplicateObjects: false })
   document.commentBefore = ' Generated from the schemas in src/api by `npm run generate`; do not edit.'
   // Lists and maps of scalars are written on one line.
   visit(document, {

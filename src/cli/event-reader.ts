@@ -1,5 +1,5 @@
 import { type ClientRequest, request } from 'node:http'
-import { type Event, event } from '../api/events.ts'
+import { type Event, eventSchema } from '../api/events.ts'
 import { withBothNames } from '../api/former-names.ts'
 import { ROUTES } from '../api/routes.ts'
 import { parseJson } from '../core/json.ts'
@@ -39,7 +39,7 @@ export function readEvents(
 function handleStreamResponse(
   outgoing: ClientRequest,
   handlers: { readonly opened?: () => void; readonly event: (event: Event) => void },
-  resolve: (end: StreamResult) => void,
+  resolve: (result: StreamResult) => void,
 ): void {
   outgoing.on('response', (incoming) => {
     if (incoming.statusCode !== 200) {
@@ -72,6 +72,6 @@ function handleStreamResponse(
 function parseEventFrame(frame: string): Event | undefined {
   const data = frame.split('\n').find((line) => line.startsWith('data: '))
   if (data === undefined) return undefined
-  const sent = withBothNames('stream', parseJson(data.slice('data: '.length)))
-  return withBothNames('stream', event.safeParse(sent).data)
+  const payload = withBothNames('stream', parseJson(data.slice('data: '.length)))
+  return withBothNames('stream', eventSchema.safeParse(payload).data)
 }

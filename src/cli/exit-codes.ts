@@ -34,7 +34,7 @@ export function exitCode(exit: Exit): number {
 
 /** Renders docs/exit-codes.md. */
 export function renderExitCodesReference(): string {
-  const rows = Object.values(EXIT_CODES).map(([code, says]) => `| ${code} | ${says} |`)
+  const rows = Object.values(EXIT_CODES).map(([code, description]) => `| ${code} | ${description} |`)
   return `# Exit codes
 
 Generated from \`src/cli/exit-codes.ts\` by \`npm run generate\`; do not edit. Error messages go to standard error.

@@ -4,7 +4,7 @@ import { join } from 'node:path'
 import { afterAll, beforeAll, describe, expect, it } from 'vitest'
 import { run } from '../../test/faces/command-line.ts'
 import { ScriptedDevice } from '../drivers/power/kasa/testing/scripted-device.ts'
-import { broadcastAddressOf } from './discover-network.ts'
+import { computeBroadcastAddress } from './discover-network.ts'
 
 const PASSWORD = 'correct horse battery'
 let strip: ScriptedDevice
@@ -67,8 +67,8 @@ describe('discover', () => {
   })
 
   it('broadcastOf computes the broadcast address of a network', () => {
-    expect(broadcastAddressOf('192.168.1.17', '255.255.255.0')).toBe('192.168.1.255')
-    expect(broadcastAddressOf('10.1.2.3', '255.255.252.0')).toBe('10.1.3.255')
+    expect(computeBroadcastAddress('192.168.1.17', '255.255.255.0')).toBe('192.168.1.255')
+    expect(computeBroadcastAddress('10.1.2.3', '255.255.252.0')).toBe('10.1.3.255')
   })
 })
 

@@ -1,4 +1,4 @@
-import { clockTime } from '../api/words/format.ts'
+import { formatClockTime } from '../api/text/format.ts'
 import { type Cli, fail } from './cli.ts'
 import type { Client } from './client.ts'
 import type { Exit } from './exit-codes.ts'
@@ -17,28 +17,28 @@ const POLL_INTERVAL_MS = 500
  * Prints the progress of arming or disarming a node's watchdog device until the operation ends. The daemon continues
  * the operation even if this command is interrupted.
  */
-export async function followNodeWatchdog(cli: Cli, client: Client, followed: NodeWatchdogTarget): Promise<Exit> {
-  const { node, cluster, goal } = followed
-  const stop = interruptSignal()
+export async function followNodeWatchdog(cli: Cli, client: Client, target: NodeWatchdogTarget): Promise<Exit> {
+  const { node, cluster, goal } = target
+  const signal = interruptSignal()
   let lastId = 0
-  let away = false
-  while (!stop.aborted) {
+  let isUnreachable = false
+  while (!signal.aborted) {
     const reply = await client.call('nodeWatchdogWork', { node, query: { cluster } })
     if (reply.ok) {
-      away = false
+      isUnreachable = false
       const { steps, request, working } = reply.value
       // Step IDs start over when the watchdog restarts.
       if ((steps.at(-1)?.id ?? 0) < lastId) lastId = 0
       for (const { id, at, sentence } of steps.filter((step) => step.id > lastId)) {
         lastId = id
-        cli.terminal.out(`${clockTime(at.at)}  ${sanitizeLine(sentence)}`)
+        cli.terminal.out(`${formatClockTime(at.at)}  ${sanitizeLine(sentence)}`)
       }
       if (!working) return finalExitStatus(cli, goal, request?.goal)
-    } else if (!away) {
-      away = true
+    } else if (!isUnreachable) {
+      isUnreachable = true
       cli.terminal.err('The watchdog is not responding. Waiting for it to come back and continue the operation.')
     }
-    await pause(POLL_INTERVAL_MS, stop)
+    await pause(POLL_INTERVAL_MS, signal)
   }
   const sentence = `Stopped following; the watchdog will continue the operation. \`proxmox-watchdog node-watchdog status ${node}\` shows its progress.`
   return fail(cli, { exit: 'interrupted', sentence })
@@ -48,8 +48,15 @@ export async function followNodeWatchdog(cli: Cli, client: Client, followed: Nod
  * Returns the exit status of the command. The node's watchdog counts as armed if no request to arm or disarm it is
  * recorded.
  */
-function finalExitStatus(cli: Cli, goal: NodeWatchdogTarget['goal'], reached: 'armed' | 'disarmed' | undefined): Exit {
-  const now = reached ?? 'armed'
-  if (now === goal) return 'ok'
-  return fail(cli, { exit: 'failed', sentence: `The operation was rolled back: the node’s watchdog is ${now} again.` })
+function finalExitStatus(
+  cli: Cli,
+  goal: NodeWatchdogTarget['goal'],
+  recordedGoal: 'armed' | 'disarmed' | undefined,
+): Exit {
+  const finalState = recordedGoal ?? 'armed'
+  if (finalState === goal) return 'ok'
+  return fail(cli, {
+    exit: 'failed',
+    sentence: `The operation was rolled back: the node’s watchdog is ${finalState} again.`,
+  })
 }

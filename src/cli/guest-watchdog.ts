@@ -1,14 +1,14 @@
 import { setTimeout } from 'node:timers/promises'
 import type { GuestWatchdogResponse } from '../api/guest-watchdog.ts'
-import { guestTitle } from '../core/phrase.ts'
+import { guestTitle } from '../core/format.ts'
 import type { GuestSystem, WatchdogAction } from '../core/state/features/guests.ts'
-import { askLine } from './ask.ts'
 import { type Cli, fail } from './cli.ts'
-import { type Client, clientOf } from './client.ts'
+import { type Client, resolveClient } from './client.ts'
 import type { Exit } from './exit-codes.ts'
 import { requesterName } from './orders.ts'
+import { promptLine } from './prompt.ts'
 import { renderGuestWatchdog, renderSetupInstructions } from './render/guest-watchdog.ts'
-import { canvasOf } from './text/canvas.ts'
+import { createCanvas } from './text/canvas.ts'
 
 export type GuestWatchdogSubcommand = 'status' | 'enable' | 'disable' | 'test'
 
@@ -27,28 +27,28 @@ const POLL_INTERVAL_MS = 500
 
 export async function runGuestWatchdog(
   cli: Cli,
-  verb: GuestWatchdogSubcommand,
+  subcommand: GuestWatchdogSubcommand,
   guest: string,
   options: Options,
 ): Promise<Exit> {
-  const found = await clientOf(cli)
+  const found = await resolveClient(cli)
   if (!found.ok) return fail(cli, found)
   const { client } = found
   const { cluster, action, inside } = options
   const body = { guest, cluster, action, inside, by: requesterName(cli.env) }
-  const reply = await (verb === 'enable' || verb === 'disable'
-    ? client.call(`${verb}GuestWatchdog`, { body, timeoutMs: TIMEOUT_MS })
+  const reply = await (subcommand === 'enable' || subcommand === 'disable'
+    ? client.call(`${subcommand}GuestWatchdog`, { body, timeoutMs: TIMEOUT_MS })
     : client.call('guestWatchdog', { query: { guest, cluster }, timeoutMs: TIMEOUT_MS }))
   if (!reply.ok) return fail(cli, reply)
-  if (verb === 'test') return runWatchdogTest(cli, client, reply.value, options)
+  if (subcommand === 'test') return runWatchdogTest(cli, client, reply.value, options)
   if (options.json === true) {
     cli.terminal.out(JSON.stringify(reply.value, null, 2))
     return 'ok'
   }
-  cli.terminal.out(renderGuestWatchdog(reply.value, canvasOf(cli.terminal)))
+  cli.terminal.out(renderGuestWatchdog(reply.value, createCanvas(cli.terminal)))
   if (inside === true) cli.terminal.out('\nThe guest is set up to feed its watchdog.')
   // The setup commands are not wrapped, so that they can be pasted.
-  else if (verb !== 'disable') cli.terminal.raw(renderSetupInstructions(reply.value, options.os))
+  else if (subcommand !== 'disable') cli.terminal.raw(renderSetupInstructions(reply.value, options.os))
   return 'ok'
 }
 
@@ -65,11 +65,11 @@ async function runWatchdogTest(
     `This will crash the kernel of ${guestTitle(name, guest)} on ${node}. Its disks will be synced first, but unsaved application data ` +
       'will be lost. The VM will be down until its watchdog resets it and it boots again.',
   )
-  if (options.confirm === undefined && !terminal.canAsk) {
+  if (options.confirm === undefined && !terminal.canPrompt) {
     const sentence = `Cannot ask for confirmation without a terminal: pass --confirm ${name} to proceed. Nothing was done.`
     return fail(cli, { exit: 'usage', sentence })
   }
-  const confirm = options.confirm ?? (await askLine(`Type ${name} to continue:`))
+  const confirm = options.confirm ?? (await promptLine(`Type ${name} to continue:`))
   if (confirm !== name) return fail(cli, { exit: 'no', sentence: 'The name does not match. Nothing was done.' })
   const body = { guest, cluster, confirm, by: requesterName(cli.env) }
   let reply = await client.call('testGuestWatchdog', { body, timeoutMs: TIMEOUT_MS })

@@ -1,19 +1,19 @@
 import type { Cli } from './cli.ts'
 import type { Reply } from './client.ts'
 import type { Exit } from './exit-codes.ts'
-import { type Canvas, canvasOf } from './text/canvas.ts'
+import { type Canvas, createCanvas } from './text/canvas.ts'
 
 /** Returns a signal that aborts on the first SIGINT or SIGTERM. A second one terminates the process as usual. */
 export function interruptSignal(): AbortSignal {
-  const stop = new AbortController()
+  const controller = new AbortController()
   const abort = () => {
     process.removeListener('SIGINT', abort)
     process.removeListener('SIGTERM', abort)
-    stop.abort()
+    controller.abort()
   }
   process.on('SIGINT', abort)
   process.on('SIGTERM', abort)
-  return stop.signal
+  return controller.signal
 }
 
 /** Resolves after `ms`, or at once when `signal` aborts. */
@@ -36,18 +36,18 @@ const REDRAW_INTERVAL_MS = 1_000
  * Redraws every second until interrupted. A terminal is updated in place. A pipe receives the output only when it
  * changes.
  */
-async function redraw(cli: Cli, draw: (canvas: Canvas) => Promise<string>): Promise<void> {
+async function redrawUntilInterrupted(cli: Cli, draw: (canvas: Canvas) => Promise<string>): Promise<void> {
   const { terminal } = cli
-  const stop = interruptSignal()
-  let last: string | undefined
+  const signal = interruptSignal()
+  let previousText: string | undefined
   if (terminal.interactive) terminal.screen()
-  while (!stop.aborted) {
-    const text = await draw(canvasOf(terminal))
-    if (stop.aborted) break
+  while (!signal.aborted) {
+    const text = await draw(createCanvas(terminal))
+    if (signal.aborted) break
     if (terminal.interactive) terminal.screen(text)
-    else if (text !== last) terminal.out(text)
-    last = text
-    await pause(REDRAW_INTERVAL_MS, stop)
+    else if (text !== previousText) terminal.out(text)
+    previousText = text
+    await pause(REDRAW_INTERVAL_MS, signal)
   }
 }
 
@@ -57,12 +57,12 @@ async function redraw(cli: Cli, draw: (canvas: Canvas) => Promise<string>): Prom
  */
 export async function watch<T>(
   cli: Cli,
-  ask: () => Promise<Reply<T>>,
+  fetchValue: () => Promise<Reply<T>>,
   { json }: { readonly json?: boolean },
   render: (value: T, canvas: Canvas) => string,
 ): Promise<Exit> {
-  await redraw(cli, async (canvas) => {
-    const reply = await ask()
+  await redrawUntilInterrupted(cli, async (canvas) => {
+    const reply = await fetchValue()
     if (json === true) return JSON.stringify(reply.ok ? reply.value : { error: reply.sentence })
     return reply.ok ? render(reply.value, canvas) : canvas.paint('red', reply.sentence)
   })

@@ -3,7 +3,7 @@ import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { gzipSync } from 'node:zlib'
 import { afterAll, beforeAll, describe, expect, it } from 'vitest'
-import { analyzeRebootFiles } from './journal/judge.ts'
+import { analyzeRebootFiles } from './journal/analyze-reboot.ts'
 
 const RECORDED = join(import.meta.dirname, '../../test/golden/reboots')
 

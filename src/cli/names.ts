@@ -22,7 +22,9 @@ const NAME_FETCHERS: Readonly<Record<NameKind, (client: Client) => Promise<reado
   node: async (client) => {
     const reply = await client.call('clusters')
     const nodes = reply.ok
-      ? reply.value.clusters.flatMap((each) => each.nodes.flatMap(({ name }) => [name, `${each.name}/${name}`]))
+      ? reply.value.clusters.flatMap((cluster) =>
+          cluster.nodes.flatMap(({ name }) => [name, `${cluster.name}/${name}`]),
+        )
       : []
     return [...nodes, ...(await NAME_FETCHERS.host(client))]
   },
@@ -43,34 +45,34 @@ const NAME_FETCHERS: Readonly<Record<NameKind, (client: Client) => Promise<reado
 export async function canonicalName<Name extends string | undefined>(
   client: Client,
   kind: NameKind,
-  given: Name,
+  requestedName: Name,
 ): Promise<Name> {
-  if (given === undefined) return given
-  return (findName(await NAME_FETCHERS[kind](client), given) ?? given) as Name
+  if (requestedName === undefined) return requestedName
+  return (findName(await NAME_FETCHERS[kind](client), requestedName) ?? requestedName) as Name
 }
 
 /**
  * Returns the clusters whose configured or Proxmox name matches, ignoring case. Without a name it returns all of them.
  */
-export function clustersNamed(all: readonly Cluster[], given: string | undefined): Cluster[] {
-  if (given === undefined) return [...all]
+export function filterClustersByName(clusters: readonly Cluster[], requestedName: string | undefined): Cluster[] {
+  if (requestedName === undefined) return [...clusters]
   const name = findName(
-    all.flatMap((each) => [each.name, each.ownName ?? each.name]),
-    given,
+    clusters.flatMap((cluster) => [cluster.name, cluster.ownName ?? cluster.name]),
+    requestedName,
   )
-  return all.filter((each) => each.name === name || (name !== undefined && each.ownName === name))
+  return clusters.filter((cluster) => cluster.name === name || (name !== undefined && cluster.ownName === name))
 }
 
 /** Returns the error for an unknown or ambiguous cluster. `all` lists the configured clusters. */
-export function noSuchCluster(all: readonly Cluster[], name: string | undefined): CliFailure {
-  const there = all.map((each) => each.name).join(', ')
-  if (all.length === 0) {
+export function unknownClusterFailure(clusters: readonly Cluster[], name: string | undefined): CliFailure {
+  const clusterNames = clusters.map((cluster) => cluster.name).join(', ')
+  if (clusters.length === 0) {
     const sentence = 'No Proxmox cluster is configured: add one under `proxmox` in the configuration.'
     return { ok: false, exit: 'no', sentence }
   }
   const sentence =
     name === undefined
-      ? `Several Proxmox clusters are configured: choose one with --cluster. Available clusters: ${there}.`
-      : `No Proxmox cluster called ${name} is configured. Available ${all.length === 1 ? 'cluster' : 'clusters'}: ${there}.`
+      ? `Several Proxmox clusters are configured: choose one with --cluster. Available clusters: ${clusterNames}.`
+      : `No Proxmox cluster called ${name} is configured. Available ${clusters.length === 1 ? 'cluster' : 'clusters'}: ${clusterNames}.`
   return { ok: false, exit: 'usage', sentence }
 }

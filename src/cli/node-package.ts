@@ -6,16 +6,16 @@ import {
   type PackageCommand,
 } from '../app/node-package/managed-node.ts'
 import type { Configuration } from '../config/configuration.ts'
-import { clusterHosts } from '../config/nodes.ts'
+import { listClusterHosts } from '../config/nodes.ts'
 import { findName } from '../core/find-name.ts'
+import { formatList } from '../core/format.ts'
 import { wrap } from '../core/layout.ts'
-import { list } from '../core/phrase.ts'
 import type { Failure, Result } from '../core/result.ts'
 import { type Cli, fail } from './cli.ts'
-import { configurationOf } from './configuration.ts'
+import { loadCliConfiguration } from './configuration.ts'
 import { confirm } from './confirm.ts'
 import type { Exit } from './exit-codes.ts'
-import { type Canvas, canvasOf } from './text/canvas.ts'
+import { type Canvas, createCanvas } from './text/canvas.ts'
 import { type Style, sanitizeLine } from './text/paint.ts'
 
 export type NodesOptions = {
@@ -35,64 +35,64 @@ const COMPLETION_LABELS = { install: 'installed', configure: 'configured', remov
 /** Plans the change on all nodes first, then applies it to one node at a time and stops at the first failure. */
 export async function changeNodes(
   cli: Cli,
-  verb: PackageCommand,
+  subcommand: PackageCommand,
   names: readonly string[],
   options: NodesOptions,
 ): Promise<Exit> {
-  const chosen = selectNodes(cli, names, options.all === true)
-  if (!chosen.ok) return fail(cli, chosen)
-  const { configuration } = chosen
-  if (verb !== 'remove' && configuration.nodes === undefined) {
+  const selection = selectNodes(cli, names, options.all === true)
+  if (!selection.ok) return fail(cli, selection)
+  const { configuration } = selection
+  if (subcommand !== 'remove' && configuration.nodes === undefined) {
     const sentence =
       'The configuration has no `nodes` section. Add `nodes: {}` for the defaults; see docs/node-package.md for the settings.'
     return fail(cli, { exit: 'configuration', sentence })
   }
-  const canvas = canvasOf(cli.terminal)
-  const plans = await mapInBatches(chosen.nodes, async (node) => ({ node, ...(await node.plan(verb)) }))
+  const canvas = createCanvas(cli.terminal)
+  const plans = await mapInBatches(selection.nodes, async (node) => ({ node, ...(await node.plan(subcommand)) }))
   const failures = plans.filter((plan) => !plan.ok)
   if (failures[0] !== undefined) {
-    const sentence = [...failures.map((each) => each.sentence), 'Nothing was changed.'].join('\n')
+    const sentence = [...failures.map((failure) => failure.sentence), 'Nothing was changed.'].join('\n')
     return fail(cli, { exit: exitForNodeFailure(failures[0]), sentence })
   }
   const changes = plans.filter((plan) => plan.ok)
   cli.terminal.out(renderDiffs(changes, canvas))
-  const due = changes.filter(({ diff }) => diff.length > 0)
-  if (due.length === 0 || options.dryRun === true) return 'ok'
-  const dueNames = due.map(({ node }) => node.name)
-  const effect = verb === 'configure' ? '' : ' qmeventd may be restarted; the guests will keep running.'
-  const confirmed = await confirm(cli, `This will change ${list(dueNames)}.${effect}`, options.yes === true)
+  const pendingChanges = changes.filter(({ diff }) => diff.length > 0)
+  if (pendingChanges.length === 0 || options.dryRun === true) return 'ok'
+  const pendingNames = pendingChanges.map(({ node }) => node.name)
+  const effect = subcommand === 'configure' ? '' : ' qmeventd may be restarted; the guests will keep running.'
+  const confirmed = await confirm(cli, `This will change ${formatList(pendingNames)}.${effect}`, options.yes === true)
   if (!confirmed.ok) return fail(cli, confirmed)
-  for (const [index, { node, apply }] of due.entries()) {
+  for (const [index, { node, apply }] of pendingChanges.entries()) {
     const applied = await apply()
     if (!applied.ok) {
-      const rest = dueNames.slice(index + 1)
-      const sentence = `${applied.sentence}${rest.length > 0 ? ` Not changed: ${list(rest)}.` : ''} It is safe to repeat the command.`
+      const rest = pendingNames.slice(index + 1)
+      const sentence = `${applied.sentence}${rest.length > 0 ? ` Not changed: ${formatList(rest)}.` : ''} It is safe to repeat the command.`
       return fail(cli, { exit: exitForNodeFailure(applied), sentence })
     }
     cli.terminal.out(
       [
-        `${canvas.paint('bold', node.name)}: ${COMPLETION_LABELS[verb]}`,
+        `${canvas.paint('bold', node.name)}: ${COMPLETION_LABELS[subcommand]}`,
         ...applied.lines.map((line) => `  ${sanitizeLine(line)}`),
       ].join('\n'),
     )
-    if (verb !== 'remove') cli.terminal.out(renderComponentStatus(await node.status(), canvas))
+    if (subcommand !== 'remove') cli.terminal.out(renderComponentStatus(await node.status(), canvas))
   }
-  const reminder = followUpReminder(configuration, verb, dueNames)
+  const reminder = followUpReminder(configuration, subcommand, pendingNames)
   if (reminder !== undefined) cli.terminal.err(reminder)
   return 'ok'
 }
 
 export async function showNodes(cli: Cli, names: readonly string[], options: NodesOptions): Promise<Exit> {
-  const chosen = selectNodes(cli, names, options.all ?? names.length === 0)
-  if (!chosen.ok) return fail(cli, chosen)
-  const found = await mapInBatches(chosen.nodes, async (node) => ({ node: node.name, status: await node.status() }))
+  const selection = selectNodes(cli, names, options.all ?? names.length === 0)
+  if (!selection.ok) return fail(cli, selection)
+  const found = await mapInBatches(selection.nodes, async (node) => ({ node: node.name, status: await node.status() }))
   const nodes = found.map(({ node, status }) =>
     status.ok
       ? { node, ...status, ok: status.parts.every(({ level }) => level !== 'warning') }
       : { node, ok: false, error: status.sentence, parts: [] },
   )
-  const ok = nodes.every((each) => each.ok)
-  const canvas = canvasOf(cli.terminal)
+  const ok = nodes.every((report) => report.ok)
+  const canvas = createCanvas(cli.terminal)
   const blocks = found.map(({ node, status }) => {
     const version = status.ok && status.version !== undefined ? `: version ${sanitizeLine(status.version)}` : ''
     return `${canvas.paint('bold', node)}${version}\n${renderComponentStatus(status, canvas)}`
@@ -101,15 +101,15 @@ export async function showNodes(cli: Cli, names: readonly string[], options: Nod
   return ok ? 'ok' : 'no'
 }
 
-function selectNodes(cli: Cli, given: readonly string[], all: boolean): NodeSelection {
-  if (all ? given.length > 0 : given.length === 0)
+function selectNodes(cli: Cli, requestedNames: readonly string[], all: boolean): NodeSelection {
+  if (all ? requestedNames.length > 0 : requestedNames.length === 0)
     return { ok: false, exit: 'usage', sentence: 'Specify either node names or --all.' }
   const { stateDirectory } = cli.globals()
-  const loaded = configurationOf(cli)
+  const loaded = loadCliConfiguration(cli)
   if (!loaded.ok) return loaded
   const configuration = { ...loaded.configuration, ...(stateDirectory && { stateDirectory: resolve(stateDirectory) }) }
-  const every = configuration.nodes?.hosts ?? clusterHosts(configuration)
-  if (every.length === 0) {
+  const managedHosts = configuration.nodes?.hosts ?? listClusterHosts(configuration)
+  if (managedHosts.length === 0) {
     return {
       ok: false,
       exit: 'configuration',
@@ -117,19 +117,19 @@ function selectNodes(cli: Cli, given: readonly string[], all: boolean): NodeSele
     }
   }
   const hosts = configuration.hosts.map(({ name }) => name)
-  const unknown = given.find((name) => findName(hosts, name) === undefined)
+  const unknown = requestedNames.find((name) => findName(hosts, name) === undefined)
   if (unknown !== undefined)
-    return { ok: false, exit: 'usage', sentence: `Unknown host ${unknown}. Nodes: ${every.join(', ')}.` }
-  const names = new Set(all ? every : given.flatMap((name) => findName(hosts, name) ?? []))
+    return { ok: false, exit: 'usage', sentence: `Unknown host ${unknown}. Nodes: ${managedHosts.join(', ')}.` }
+  const names = new Set(all ? managedHosts : requestedNames.flatMap((name) => findName(hosts, name) ?? []))
   return { ok: true, configuration, nodes: [...names].map((name) => new ManagedNode(configuration, name)) }
 }
 
-async function mapInBatches<T>(nodes: readonly ManagedNode[], ask: (node: ManagedNode) => Promise<T>): Promise<T[]> {
-  const answers: T[] = []
+async function mapInBatches<T>(nodes: readonly ManagedNode[], query: (node: ManagedNode) => Promise<T>): Promise<T[]> {
+  const results: T[] = []
   for (let from = 0; from < nodes.length; from += MAX_CONCURRENT_CONNECTIONS) {
-    answers.push(...(await Promise.all(nodes.slice(from, from + MAX_CONCURRENT_CONNECTIONS).map(ask))))
+    results.push(...(await Promise.all(nodes.slice(from, from + MAX_CONCURRENT_CONNECTIONS).map(query))))
   }
-  return answers
+  return results
 }
 
 function exitForNodeFailure({ code }: NodeFailure): Exit {
@@ -140,24 +140,24 @@ function exitForNodeFailure({ code }: NodeFailure): Exit {
 
 function followUpReminder(
   { nodes, mode }: Configuration,
-  verb: PackageCommand,
-  changed: readonly string[],
+  subcommand: PackageCommand,
+  changedNodes: readonly string[],
 ): string | undefined {
   if (!nodes?.networkRescue.enabled && !nodes?.networkCards.reset) return undefined
-  const listed = changed.filter((name) => nodes.hosts.includes(name))
-  if (verb === 'remove' && listed.length > 0) {
-    return `A power cycle of ${list(listed)} will still be delayed to give the node time to repair its network. To remove the delay, change \`nodes.hosts\` or remove \`nodes\`.`
+  const configuredHosts = changedNodes.filter((name) => nodes.hosts.includes(name))
+  if (subcommand === 'remove' && configuredHosts.length > 0) {
+    return `A power cycle of ${formatList(configuredHosts)} will still be delayed to give the node time to repair its network. To remove the delay, change \`nodes.hosts\` or remove \`nodes\`.`
   }
-  if (verb === 'remove' || mode === 'act') return undefined
+  if (subcommand === 'remove' || mode === 'act') return undefined
   return 'With `mode: dry-run` the nodes only log network repairs instead of making them. After changing the mode, run `proxmox-watchdog nodes configure --all`.'
 }
 
 /** Renders the diffs, grouping nodes whose diffs are identical. */
 function renderDiffs(changes: readonly { node: ManagedNode; diff: readonly string[] }[], { paint }: Canvas): string {
-  const alike = Map.groupBy(changes, ({ diff }) =>
+  const groupsByDiff = Map.groupBy(changes, ({ diff }) =>
     diff.map((line) => `\n${paint(DIFF_STYLE[line.charAt(0)], sanitizeLine(line))}`).join(''),
   )
-  return [...alike]
+  return [...groupsByDiff]
     .map(
       ([diff, group]) =>
         `${paint('bold', group.map(({ node }) => node.name).join(', '))}:${diff || ' nothing to change'}`,

@@ -6,9 +6,9 @@ import { FORWARDED } from '../../test/faces/caller.ts'
 import { run } from '../../test/faces/command-line.ts'
 import { call, startTestServer, type TestServer } from '../../test/faces/serving.ts'
 import { PacedClock } from '../app/system-clock.ts'
-import { finding } from '../core/audit/finding.ts'
+import { createFinding } from '../core/audit/finding.ts'
 import { createDisarmStore, DisarmService } from '../engine/node-watchdog/disarm-service.ts'
-import { HaCluster } from '../engine/node-watchdog/testing/ha-cluster.ts'
+import { FakeHaCluster } from '../engine/node-watchdog/testing/ha-cluster.ts'
 import { FakeWatchdogMuxShell } from '../engine/node-watchdog/testing/mux-shell.ts'
 import { createTestRunner } from '../engine/testing/runner.ts'
 import { MemoryServiceJournal } from '../engine/testing/service-journal.ts'
@@ -17,12 +17,12 @@ const golden = (name: string) => new URL(`../../test/golden/cli/${name}.txt`, im
 
 let site: TestServer
 let service: DisarmService
-let ha: HaCluster
+let ha: FakeHaCluster
 let shell: FakeWatchdogMuxShell
 beforeEach(async () => {
   site = await startTestServer()
   const clock = new PacedClock(200)
-  ha = new HaCluster(clock)
+  ha = new FakeHaCluster(clock)
   ha.lines = ["Nov 20 18:58:28 pve1 watchdog-mux[134]: Watchdog driver 'Software Watchdog', version 0"]
   shell = new FakeWatchdogMuxShell()
   const journal = new MemoryServiceJournal()
@@ -129,12 +129,12 @@ describe('node-watchdog', () => {
 })
 
 describe('audit', () => {
-  const WARNING = finding('one-channel', 'Only one channel is configured: mail.', 'Add a second.')
-  const CRITICAL = finding('fence-near', 'pve2: HA has lost its lock.', 'Look at once.', {
+  const WARNING = createFinding('one-channel', 'Only one channel is configured: mail.', 'Add a second.')
+  const CRITICAL = createFinding('fence-near', 'pve2: HA has lost its lock.', 'Look at once.', {
     cluster: 'home',
     node: 'pve2',
   })
-  const INFO = finding('fping-missing', 'fping is not installed here.', 'apt install fping')
+  const INFO = createFinding('fping-missing', 'fping is not installed here.', 'apt install fping')
 
   it.each([
     [[], 0],

@@ -8,8 +8,8 @@ type WithoutRequester<Order> = Order extends unknown ? Omit<Order, 'by'> : never
 
 /** Sends a request that takes effect immediately, and prints the watchdog's response. */
 export async function sendOrder(cli: Cli, order: WithoutRequester<OrderRequest>): Promise<Exit> {
-  const { clientOf } = await import('./client.ts')
-  const found = await clientOf(cli)
+  const { resolveClient } = await import('./client.ts')
+  const found = await resolveClient(cli)
   if (!found.ok) return fail(cli, found)
   const body = { ...(await withCanonicalNames(found.client, order)), by: requesterName(cli.env) }
   const reply = await found.client.call('orders', { body })

@@ -1,6 +1,6 @@
 import { Command } from 'commander'
 import { VERSION } from '../version.ts'
-import { numberArgument } from './arguments.ts'
+import { createIntegerParser } from './arguments.ts'
 import type { Cli } from './cli.ts'
 import { tokensCommand, usersCommand } from './commands/accounts.ts'
 import { alertmanagerCommand } from './commands/alertmanager.ts'
@@ -90,13 +90,13 @@ export function buildProgram(cli: Cli): Command {
     .description('Keeps a Proxmox VE cluster alive: finds dead hosts, power-cycles them safely, and explains why.')
     .option('--config <file>', 'the configuration file (or PROXMOX_WATCHDOG_CONFIG)')
     .option('--state-directory <directory>', 'the watchdog’s state directory; overrides the configuration')
-    .option('--lab <number>', 'which lab to use, if you are running several', numberArgument(1, 9))
+    .option('--lab <number>', 'which lab to use, if you are running several', createIntegerParser(1, 9))
     .version(VERSION, '-V, --version')
     .addHelpText('after', EPILOGUE)
     .showHelpAfterError('(use --help for usage)')
   for (const [title, commands] of Object.entries(COMMAND_GROUPS)) {
     program.commandsGroup(`${title}:`)
-    for (const make of commands) program.addCommand(make(cli))
+    for (const createCommand of commands) program.addCommand(createCommand(cli))
   }
   return program.helpCommand('help [command]', 'show help for a command')
 }

@@ -3,7 +3,7 @@ import { FakeDaemon } from '../../test/faces/fake-daemon.ts'
 import { missingTerminal, onTerminal } from '../../test/faces/on-terminal.ts'
 import { startTestServer, until } from '../../test/faces/serving.ts'
 import { UpdatingDaemon } from '../../test/faces/updating-daemon.ts'
-import { problemsOf } from '../http/views/problems.ts'
+import { listProblemViews } from '../http/views/problems.ts'
 import { outletsCommand } from './commands/outlets.ts'
 import { NULL_CLI } from './reference.ts'
 
@@ -67,7 +67,7 @@ test.skipIf(missingTerminal)(
 test('a host that a test has cut is shown as planned work with an expected end', async () => {
   const { daemon, night } = await openCluster()
   night.prove({ acceptRisk: true }).until('a missed round', () => (night.sim.state.hostsNow.pve1?.failures ?? 0) > 1)
-  expect(problemsOf(daemon)).toMatchObject([
+  expect(listProblemViews(daemon)).toMatchObject([
     { title: 'Planned recovery test of pve1', planned: true, severity: 'info', due: { what: 'done' } },
   ])
 })

@@ -1,10 +1,10 @@
 import { checkAlertmanager } from '../clients/alertmanager/check.ts'
 import { UnquotedScalar } from '../clients/alertmanager/entry.ts'
 import { formatProblems, type Problem } from '../config/problem.ts'
-import { normalizePastedText } from '../config/slips/as-seen.ts'
-import { explainMistakes, findInvisibleCharacters } from '../config/slips/explain.ts'
+import { explainMistakes, findInvisibleCharacters } from '../config/typos/explain.ts'
+import { normalizePastedText } from '../config/typos/normalize.ts'
 import { readDocument, type SourceDocument } from '../config/yaml/document.ts'
-import type { ScalarConverter } from '../config/yaml/plain.ts'
+import type { ScalarConverter } from '../config/yaml/plain-data.ts'
 import { isRecord } from '../core/json.ts'
 import type { Result } from '../core/result.ts'
 
@@ -15,8 +15,8 @@ type ReadResult = Result<{ source: SourceDocument }>
  * otherwise.
  */
 export function decodeYamlBytes(bytes: Uint8Array): string | undefined {
-  const isMarked = (first: number, second: number) => bytes[0] === first && bytes[1] === second
-  const encoding = isMarked(0xff, 0xfe) ? 'utf-16le' : isMarked(0xfe, 0xff) ? 'utf-16be' : 'utf-8'
+  const hasByteOrderMark = (first: number, second: number) => bytes[0] === first && bytes[1] === second
+  const encoding = hasByteOrderMark(0xff, 0xfe) ? 'utf-16le' : hasByteOrderMark(0xfe, 0xff) ? 'utf-16be' : 'utf-8'
   try {
     return new TextDecoder(encoding, { fatal: true }).decode(bytes)
   } catch {
@@ -30,16 +30,16 @@ const VALID_YAML_CHARACTERS = /^[\t\n\r\x20-\x7e\x85\xa0-\ud7ff\ue000-\ufffd\u{1
 /** Returns the first YAML document, the only one that Alertmanager reads. A lone carriage return also ends a line. */
 function firstDocument(text: string): string {
   const lines = text.replaceAll(/\r(?!\n)/g, '\n').split('\n')
-  const begins = lines.findIndex((line) => !/^\s*(?:#.*)?$|^%/.test(line))
-  const ends = lines.findIndex((line, index) => index > begins && /^(?:---|\.\.\.)(?:\s|$)/.test(line))
-  return ends < 0 ? lines.join('\n') : `${lines.slice(0, ends).join('\n')}\n`
+  const startIndex = lines.findIndex((line) => !/^\s*(?:#.*)?$|^%/.test(line))
+  const endIndex = lines.findIndex((line, index) => index > startIndex && /^(?:---|\.\.\.)(?:\s|$)/.test(line))
+  return endIndex < 0 ? lines.join('\n') : `${lines.slice(0, endIndex).join('\n')}\n`
 }
 
 /** Parses an alertmanager.yml into data with positions, or returns the reason why it cannot be used. */
-export function readAlertmanager(whole: string, file: string): ReadResult {
-  if (!VALID_YAML_CHARACTERS.test(whole))
+export function parseAlertmanagerYaml(fileText: string, file: string): ReadResult {
+  if (!VALID_YAML_CHARACTERS.test(fileText))
     return { ok: false, sentence: `${file} contains a control character, which YAML does not allow.` }
-  const text = firstDocument(whole)
+  const text = firstDocument(fileText)
   // An empty file is handled here, because the shared YAML reader's error message is specific to the watchdog's own
   // configuration.
   if (text.replaceAll(/^\s*#.*$/gm, '').trim() === '') return { ok: false, sentence: `${file} is empty.` }
@@ -61,7 +61,7 @@ export function readAlertmanager(whole: string, file: string): ReadResult {
 const UNICODE_INDENT = /^[ -]*(?! )[\p{Zs}\p{Cf}]\s*[\w-]+:/mu
 
 /** The keys whose values are not secret and may be quoted in messages. */
-const KNOWN_KEYS = new Set(
+const NON_SECRET_KEYS = new Set(
   (
     'global templates route routes receiver receivers name match match_re matchers continue group_by group_wait ' +
     'group_interval repeat_interval inhibit_rules source_match source_matchers target_match target_matchers equal ' +
@@ -85,32 +85,32 @@ const MAX_DIAGNOSED_LENGTH = 64 * 1024
 function explainProblems(text: string, file: string, problems: readonly Problem[]): string {
   if (text.length > MAX_DIAGNOSED_LENGTH) return formatProblems(problems)
   const judge = {
-    parse(changed: string) {
-      const read = readDocument(changed, file, readAlertmanagerScalar)
-      return { readable: read.document !== undefined, problems: read.problems }
+    parse(candidateText: string) {
+      const result = readDocument(candidateText, file, readAlertmanagerScalar)
+      return { readable: result.document !== undefined, problems: result.problems }
     },
     /**
      * Checks a candidate correction against Alertmanager's rules as well as the YAML syntax, because a line may be
      * valid YAML at several indentation levels but correct at only one.
      */
-    load(changed: string) {
-      const { document: source, problems: found } = readDocument(changed, file, readAlertmanagerScalar)
+    load(candidateText: string) {
+      const { document: source, problems: found } = readDocument(candidateText, file, readAlertmanagerScalar)
       if (source === undefined || found.length > 0) return { readable: source !== undefined, problems: found }
       const { findings } = checkAlertmanager(source, { deadMan: 'Watchdog', relays: [] })
-      const refused = findings.filter(({ code }) => STRUCTURE_ERROR_CODES.has(code))
+      const structureErrors = findings.filter(({ code }) => STRUCTURE_ERROR_CODES.has(code))
       return {
         readable: true,
-        problems: refused.map(({ line = 1, sentence }) => ({ line, path: '', message: sentence })),
+        problems: structureErrors.map(({ line = 1, sentence }) => ({ line, path: '', message: sentence })),
       }
     },
   }
-  const unseen =
+  const invisibleCharacterProblem =
     judge.parse(normalizePastedText(text)).problems.length === 0
-      ? findInvisibleCharacters(text, file, KNOWN_KEYS)
+      ? findInvisibleCharacters(text, file, NON_SECRET_KEYS)
       : undefined
-  if (unseen !== undefined) return formatProblems([unseen])
+  if (invisibleCharacterProblem !== undefined) return formatProblems([invisibleCharacterProblem])
   // Only syntax errors are reported here. `alertmanager check` reports the other problems once the file parses.
-  const problemsFound = explainMistakes(text, { file, judge, knownKeys: KNOWN_KEYS }).filter(
+  const problemsFound = explainMistakes(text, { file, judge, knownKeys: NON_SECRET_KEYS }).filter(
     (problem) => problem.file !== undefined,
   )
   return formatProblems(problemsFound)

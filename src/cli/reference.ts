@@ -37,9 +37,9 @@ export const NULL_CLI: Cli = {
     raw: () => {},
     err: () => {},
     screen: () => {},
-    passing: () => {},
+    writeStatusLine: () => {},
     interactive: false,
-    canAsk: false,
+    canPrompt: false,
     colour: false,
     columns: () => 0,
     rows: () => 0,
@@ -57,15 +57,15 @@ function commandSection(command: Command, parent: string, depth: number): string
     '',
     `\`${[name, ...parameters, ...(command.commands.length > 0 ? ['COMMAND'] : []), ...(command.options.length > 0 ? ['[options]'] : [])].join(' ')}\``,
     '',
-    `${sentence(command.description())}`,
+    `${toSentence(command.description())}`,
     '',
   ]
-  const described = command.registeredArguments.filter(({ description }) => description !== '')
-  if (described.length + command.options.length > 0) {
-    lines.push(...described.map(argumentRow), ...optionRows(command.options), '')
+  const describedArguments = command.registeredArguments.filter(({ description }) => description !== '')
+  if (describedArguments.length + command.options.length > 0) {
+    lines.push(...describedArguments.map(argumentRow), ...optionRows(command.options), '')
   }
-  const extra = helpEpilogue(command)
-  if (extra !== '') lines.push('```text', extra, '```', '')
+  const epilogue = helpEpilogue(command)
+  if (epilogue !== '') lines.push('```text', epilogue, '```', '')
   for (const sub of command.commands) lines.push(...commandSection(sub, name, depth + 1))
   return lines
 }
@@ -93,11 +93,11 @@ function argumentRow(argument: Argument): string {
 
 function optionRows(options: readonly Option[]): string[] {
   return options.map(({ flags, description, defaultValue }) => {
-    const shown = defaultValue === undefined || (Array.isArray(defaultValue) && defaultValue.length === 0)
-    return `- \`${flags}\`: ${description}${shown ? '' : ` (default: ${JSON.stringify(defaultValue)})`}`
+    const hasNoDefault = defaultValue === undefined || (Array.isArray(defaultValue) && defaultValue.length === 0)
+    return `- \`${flags}\`: ${description}${hasNoDefault ? '' : ` (default: ${JSON.stringify(defaultValue)})`}`
   })
 }
 
-function sentence(text: string): string {
+function toSentence(text: string): string {
   return `${text.slice(0, 1).toUpperCase()}${text.slice(1)}.`
 }

@@ -2,7 +2,7 @@ import { type Command, CommanderError } from 'commander'
 import type { Cli } from './cli.ts'
 import { type Exit, exitCode } from './exit-codes.ts'
 import { buildProgram } from './program.ts'
-import { processTerminal, type Terminal } from './terminal.ts'
+import { createProcessTerminal, type Terminal } from './terminal.ts'
 import { reflowHelpText } from './text/help-text.ts'
 
 /** The width of the help text if the output is not a terminal. A fixed width also keeps the generated docs stable. */
@@ -13,15 +13,15 @@ const HELP_WIDTH = 80
  * standard error.
  */
 export async function runCli(argv: readonly string[], env: NodeJS.ProcessEnv = process.env): Promise<number> {
-  const terminal = processTerminal(env)
+  const terminal = createProcessTerminal(env)
   exitOnClosedOutput()
   let exit: Exit = 'ok'
   const cli: Cli = {
     terminal,
     env,
     globals: () => program.opts(),
-    end: (how) => {
-      exit = how
+    end: (status) => {
+      exit = status
     },
   }
   const program = buildProgram(cli)

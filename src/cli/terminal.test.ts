@@ -4,7 +4,7 @@ import { onTerminal, missingTerminal as reason } from '../../test/faces/on-termi
 import { startTestServer, type TestServer, until } from '../../test/faces/serving.ts'
 import { healthySiteState } from '../../test/faces/situation.ts'
 import { ScriptedDevice } from '../drivers/power/kasa/testing/scripted-device.ts'
-import { processTerminal } from './terminal.ts'
+import { createProcessTerminal } from './terminal.ts'
 
 if (reason !== undefined) console.warn(`skipped: commands on a terminal, because ${reason}`)
 
@@ -68,7 +68,7 @@ describe.skipIf(reason)('on a terminal', () => {
 })
 
 it.skipIf(process.stdout.isTTY === true)('output to a pipe is not wrapped unless COLUMNS is set', () => {
-  const sizes = (env: NodeJS.ProcessEnv) => [processTerminal(env).columns(), processTerminal(env).rows()]
+  const sizes = (env: NodeJS.ProcessEnv) => [createProcessTerminal(env).columns(), createProcessTerminal(env).rows()]
   expect(sizes({})).toEqual([0, 0])
   expect(sizes({ COLUMNS: '60', LINES: '30' })).toEqual([60, 30])
   expect(sizes({ COLUMNS: 'wide', LINES: '-1' })).toEqual([0, 0])

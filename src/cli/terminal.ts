@@ -1,4 +1,4 @@
-import { clip, truncateLines, wrapLines } from '../core/layout.ts'
+import { truncateLines, truncateToWidth, wrapLines } from '../core/layout.ts'
 import { sanitizeForTerminal } from './text/paint.ts'
 
 /**
@@ -15,11 +15,11 @@ export type Terminal = {
   /** Redraws the whole screen, truncated to the terminal's height. Without `text` it clears the screen. */
   screen(text?: string): void
   /** Writes a temporary status line, which the next output overwrites. */
-  passing(text: string): void
+  writeStatusLine(text: string): void
   /** True if standard output is a terminal. */
   readonly interactive: boolean
   /** True if the user can be prompted. */
-  readonly canAsk: boolean
+  readonly canPrompt: boolean
   readonly colour: boolean
   /** Returns the width, or 0 if it is unlimited. */
   columns(): number
@@ -29,7 +29,7 @@ export type Terminal = {
 /**
  * Returns the terminal of this process. Colour is used only on a TTY and never with NO_COLOR (https://no-color.org).
  */
-export function processTerminal(env: NodeJS.ProcessEnv = process.env): Terminal {
+export function createProcessTerminal(env: NodeJS.ProcessEnv = process.env): Terminal {
   const { stdout, stderr, stdin } = process
   const interactive = stdout.isTTY === true
   // Without a TTY, the size comes from COLUMNS and LINES, which watch(1) sets.
@@ -45,15 +45,15 @@ export function processTerminal(env: NodeJS.ProcessEnv = process.env): Terminal 
     screen: (text) => {
       if (text === undefined) return void stdout.write('\u001b[2J')
       // Overwriting each line and then clearing the rest avoids the flicker of clearing the screen first.
-      const shown = isJson(text) ? text : truncateLines(wrapLines(text, columns()), rows() - 1)
-      stdout.write(`\u001b[H${sanitizeForTerminal(shown).replaceAll('\n', '\u001b[K\n')}\u001b[K\n\u001b[J`)
+      const visibleText = isJson(text) ? text : truncateLines(wrapLines(text, columns()), rows() - 1)
+      stdout.write(`\u001b[H${sanitizeForTerminal(visibleText).replaceAll('\n', '\u001b[K\n')}\u001b[K\n\u001b[J`)
     },
-    passing: (text) =>
+    writeStatusLine: (text) =>
       void stdout.write(
-        `\r\u001b[K${sanitizeForTerminal(clip(text.replaceAll('\n', ' '), Math.max(0, columns() - 1)))}`,
+        `\r\u001b[K${sanitizeForTerminal(truncateToWidth(text.replaceAll('\n', ' '), Math.max(0, columns() - 1)))}`,
       ),
     interactive,
-    canAsk: stdin.isTTY === true && stderr.isTTY === true,
+    canPrompt: stdin.isTTY === true && stderr.isTTY === true,
     colour: interactive && (env.NO_COLOR ?? '') === '' && env.TERM !== 'dumb',
     columns,
     rows,

@@ -10,8 +10,8 @@ import { updatesCommand } from './commands/updates.ts'
 import { NULL_CLI } from './reference.ts'
 
 async function open<D extends FakeDaemon>(daemon: D) {
-  const served = await startTestServer(daemon)
-  onTestFinished(() => served.close())
+  const servedCertificate = await startTestServer(daemon)
+  onTestFinished(() => servedCertificate.close())
   const updates = async (...args: string[]) => {
     const ended = { exit: '', text: '' }
     const print = (text: string) => {
@@ -20,12 +20,12 @@ async function open<D extends FakeDaemon>(daemon: D) {
     await updatesCommand({
       terminal: { ...NULL_CLI.terminal, out: print, err: print, columns: () => 0, rows: () => 0 },
       env: { SUDO_USER: 'anna' },
-      globals: () => ({ stateDirectory: served.directory }),
+      globals: () => ({ stateDirectory: servedCertificate.directory }),
       end: (exit) => Object.assign(ended, { exit }),
     }).parseAsync(args, { from: 'user' })
     return ended
   }
-  return { daemon, served, updates }
+  return { daemon, servedCertificate, updates }
 }
 
 const says = (exit: string, words: RegExp) => ({ exit, text: expect.stringMatching(words) })
@@ -80,7 +80,9 @@ test('updates run follows until the update stops, and resume until it ends', asy
 })
 
 test('status, metrics and history show host, step and time, and never count an interrupted host as done', async () => {
-  const { daemon, served, updates } = await open(new UpdatingDaemon({ updates: { windows: ['saturday 02:00-05:00'] } }))
+  const { daemon, servedCertificate, updates } = await open(
+    new UpdatingDaemon({ updates: { windows: ['saturday 02:00-05:00'] } }),
+  )
   daemon.opensInMs = 7_200_000
   expect(await updates('status')).toEqual(says('ok', /No update has run yet.*saturday 02:00-05:00.*opens in 2 h\./s))
   await updates('run', '--yes', '--now', '--no-wait')
@@ -89,7 +91,7 @@ test('status, metrics and history show host, step and time, and never count an i
     says('ok', /1 of 3 hosts done, about \d+ min left.*pve2 +upgrading +\d.*pve3 +pending/s),
   )
   await updates('pause')
-  const metrics = await (await fetch(`${served.url}/metrics`)).text()
+  const metrics = await (await fetch(`${servedCertificate.url}/metrics`)).text()
   expect(metrics).toContain('_update_state{state="paused"} 1')
   expect(metrics).toContain('_update_step_start_timestamp_seconds{host="pve2",step="upgrading"}')
   expect(metrics.match(/(?<=update_last_success_timestamp_seconds){.*}/g)).toEqual(['{host="pve1"}'])
@@ -125,9 +127,17 @@ test('updates status --watch follows an update, survives a stop of the watchdog,
 })
 
 test('rolling-update.sh starts an update with the options that it is given', async () => {
-  const { daemon, served } = await open(new UpdatingDaemon())
+  const { daemon, servedCertificate } = await open(new UpdatingDaemon())
   const root = join(import.meta.dirname, '../..')
-  const args = ['--state-directory', served.directory, '--security-only', '--no-wait', '--only', 'pve2', 'pve3']
+  const args = [
+    '--state-directory',
+    servedCertificate.directory,
+    '--security-only',
+    '--no-wait',
+    '--only',
+    'pve2',
+    'pve3',
+  ]
   await promisify(execFile)(join(root, 'deploy/ansible/rolling-update.sh'), args, {
     env: { PATH: `${root}/bin:${process.env.PATH}` },
   })

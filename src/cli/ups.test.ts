@@ -5,7 +5,7 @@ import { run } from '../../test/faces/command-line.ts'
 import { startTestServer, type TestServer } from '../../test/faces/serving.ts'
 import { healthySiteState } from '../../test/faces/situation.ts'
 import { PowerNight } from '../../test/sim/power/power-night.ts'
-import { toExportedSituation } from '../core/plan/situation.ts'
+import { toExportedSituation } from '../core/plan/snapshot.ts'
 
 let served: TestServer
 beforeAll(async () => {
@@ -102,7 +102,7 @@ test('ups history shows the report of a past power failure', async () => {
 
 test('ups notify makes the watchdog poll the UPS', async () => {
   let looks = 0
-  Object.assign(served.daemon, { upsControl: () => ({ look: () => (looks += 1) }) })
+  Object.assign(served.daemon, { upsControl: () => ({ inspect: () => (looks += 1) }) })
   expect(await command('ups', 'notify', 'UPS rack@localhost on battery')).toMatchObject({ code: 0, out: '' })
   expect(looks).toBe(1)
 })

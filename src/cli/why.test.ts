@@ -8,14 +8,14 @@ import { CommandLine, run } from '../../test/faces/command-line.ts'
 import { FakeDaemon } from '../../test/faces/fake-daemon.ts'
 import { atEveryWidth } from '../../test/faces/screens.ts'
 import { call, startTestServer, type TestServer } from '../../test/faces/serving.ts'
-import { reboot, reboots } from '../api/reboots.ts'
+import { rebootSchema, rebootsResponse } from '../api/reboots.ts'
 import { classifyReboot } from '../core/reboots/classify.ts'
 import type { RebootVerdict } from '../core/reboots/types.ts'
-import { rebootsOf } from '../http/views/reboots.ts'
-import type { KnownReboot, RebootsAnswer } from '../ports/reboots.ts'
-import { renderRebootExplanation } from './render/why.ts'
+import { toRebootsView } from '../http/views/reboots.ts'
+import type { IndexedReboot, RebootListResult } from '../ports/reboots.ts'
+import { renderRebootExplanation } from './render/reboot-explanation.ts'
 import type { Canvas } from './text/canvas.ts'
-import { painter } from './text/paint.ts'
+import { createPainter } from './text/paint.ts'
 
 const RECORDED = join(import.meta.dirname, '../../test/golden/reboots')
 const golden = (name: string) => join(import.meta.dirname, `../../test/golden/cli/${name}.txt`)
@@ -31,7 +31,7 @@ function verdictOf(name: string): RebootVerdict {
   })
 }
 
-const known = (boot: number, atMs: number, verdict: RebootVerdict): KnownReboot => ({
+const known = (boot: number, atMs: number, verdict: RebootVerdict): IndexedReboot => ({
   cluster: 'home',
   node: 'pve2',
   boot,
@@ -40,16 +40,16 @@ const known = (boot: number, atMs: number, verdict: RebootVerdict): KnownReboot 
   lastLifeMs: atMs - 3 * MINUTE,
   verdict,
 })
-const REBOOTS: readonly KnownReboot[] = [
+const REBOOTS: readonly IndexedReboot[] = [
   known(-1, ago(2 * MINUTE).wallMs, verdictOf('recorded-quorum-loss-fence')),
   known(-2, ago(50 * HOUR).wallMs, verdictOf('recorded-powercut')),
   known(-3, ago(99 * HOUR).wallMs, verdictOf('recorded-clean-reboot')),
 ]
-const ALL: RebootsAnswer = { ok: true, cluster: 'home', node: 'pve2', host: 'pve2', reboots: REBOOTS }
+const ALL: RebootListResult = { ok: true, cluster: 'home', node: 'pve2', host: 'pve2', reboots: REBOOTS }
 
 class Event extends FakeDaemon {
   asked: (readonly [string, number | undefined])[] = []
-  reboots: ((node: string, boot?: number) => Promise<RebootsAnswer>) | undefined = async (node, boot) => {
+  reboots: ((node: string, boot?: number) => Promise<RebootListResult>) | undefined = async (node, boot) => {
     this.asked.push([node, boot])
     if (node === 'pve9') return { ok: false, code: 'no-such-node', sentence: 'There is no Proxmox node called pve9.' }
     const reboots = REBOOTS.filter((each) => boot === undefined || each.boot === boot)
@@ -88,7 +88,7 @@ describe('why NODE', () => {
     expect(daemon.asked.at(-1)?.[0]).toBe('home/pve2')
     const json = await why('pve2', '--boot', '-3', '--json')
     expect(json.code).toBe(0)
-    expect(reboot.parse(JSON.parse(json.out))).toMatchObject({ boot: -3, cause: 'clean-reboot' })
+    expect(rebootSchema.parse(JSON.parse(json.out))).toMatchObject({ boot: -3, cause: 'clean-reboot' })
     expect(JSON.parse(json.out)).toMatchObject({ cluster: 'home', node: 'pve2', host: 'pve2' })
   })
 
@@ -120,7 +120,7 @@ describe('the API', () => {
   it('the API serves reboots on the socket, and to other machines only with a login', async () => {
     const { status, body } = await call(served.socketPath, 'GET', '/api/v1/nodes/home%2Fpve2/reboots?boot=-2')
     expect(status).toBe(200)
-    expect(reboots.parse(body)).toMatchObject({ reboots: [{ boot: -2, cause: 'abrupt-undetermined' }] })
+    expect(rebootsResponse.parse(body)).toMatchObject({ reboots: [{ boot: -2, cause: 'abrupt-undetermined' }] })
     expect(daemon.asked).toEqual([['home/pve2', -2]])
     expect((await call(served.socketPath, 'GET', '/api/v1/nodes/pve2/reboots?boot=1')).status).toBe(400)
     expect((await call(served.socketPath, 'GET', '/api/v1/nodes/pve9/reboots')).status).toBe(404)
@@ -190,7 +190,7 @@ describe('rendering of a reboot', () => {
     else process.env.TZ = zone
   })
   const text = (boot: number, canvas: Canvas, answer = ALL) =>
-    answer.ok ? renderRebootExplanation(rebootsOf(answer, ago(0)), boot, canvas) : ''
+    answer.ok ? renderRebootExplanation(toRebootsView(answer, ago(0)), boot, canvas) : ''
 
   it.each([
     ['why-fence', -1],
@@ -201,7 +201,7 @@ describe('rendering of a reboot', () => {
 
   it('escape sequences from a journal are neutralized', () => {
     const verdict = { ...verdictOf('recorded-powercut'), lines: [{ source: 'previous' as const, text: 'x\u001b[2Jy' }] }
-    const shown = text(-1, { paint: painter(false), columns: 0 }, { ...ALL, reboots: [known(-1, 0, verdict)] })
+    const shown = text(-1, { paint: createPainter(false), columns: 0 }, { ...ALL, reboots: [known(-1, 0, verdict)] })
     expect(shown).not.toContain('\u001b')
     expect(shown).toContain('x\\u001b[2Jy')
   })

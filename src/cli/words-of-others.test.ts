@@ -5,7 +5,7 @@ import { join } from 'node:path'
 import { afterAll, beforeAll, describe, expect, it } from 'vitest'
 import { run } from '../../test/faces/command-line.ts'
 import { createLog } from '../app/log.ts'
-import { painter, sanitizeForTerminal } from './text/paint.ts'
+import { createPainter, sanitizeForTerminal } from './text/paint.ts'
 
 /** This text clears the screen (7-bit and 8-bit), overwrites its own line and reverses the text direction. */
 const EVIL = 'a\u001b[2Jb\u009b2Jc\rd\u202ee'
@@ -37,7 +37,7 @@ describe('untrusted text', () => {
   })
 
   it('only our own colour codes reach the terminal', () => {
-    const text = `${painter(true)('green', 'up')} \u001b[31mdown\u001b[0m`
+    const text = `${createPainter(true)('green', 'up')} \u001b[31mdown\u001b[0m`
     expect(sanitizeForTerminal(text)).toBe('\u001b[32mup\u001b[0m \\u001b[31mdown\\u001b[0m')
   })
 

@@ -1,13 +1,13 @@
 import { BlockList, isIP } from 'node:net'
 import type { Configuration, ProbeConfiguration } from './configuration.ts'
 
-const loopback = new BlockList()
-loopback.addSubnet('127.0.0.0', 8, 'ipv4')
-loopback.addAddress('::1', 'ipv6')
+const loopbackRanges = new BlockList()
+loopbackRanges.addSubnet('127.0.0.0', 8, 'ipv4')
+loopbackRanges.addAddress('::1', 'ipv6')
 
 function isLoopback(address: string): boolean {
   const family = isIP(address)
-  return family !== 0 && loopback.check(address, family === 6 ? 'ipv6' : 'ipv4')
+  return family !== 0 && loopbackRanges.check(address, family === 6 ? 'ipv6' : 'ipv4')
 }
 
 /**
@@ -17,13 +17,13 @@ function isLoopback(address: string): boolean {
 export function isOwnAddress(address: string, ownAddresses: readonly string[]): boolean {
   const family = isIP(address)
   if (family === 0 || isLoopback(address)) return false
-  const own = new BlockList()
+  const localAddresses = new BlockList()
   for (const candidate of ownAddresses) {
-    const bare = candidate.replace(/%.*$/, '')
-    const kind = isIP(bare)
-    if (kind !== 0) own.addAddress(bare, kind === 6 ? 'ipv6' : 'ipv4')
+    const addressWithoutZone = candidate.replace(/%.*$/, '')
+    const candidateFamily = isIP(addressWithoutZone)
+    if (candidateFamily !== 0) localAddresses.addAddress(addressWithoutZone, candidateFamily === 6 ? 'ipv6' : 'ipv4')
   }
-  return own.check(address.replace(/%.*$/, ''), family === 6 ? 'ipv6' : 'ipv4')
+  return localAddresses.check(address.replace(/%.*$/, ''), family === 6 ? 'ipv6' : 'ipv4')
 }
 
 /**
@@ -38,5 +38,5 @@ export function defaultGatewayProbe(
   if (references.length > 0 || gateway === undefined || hosts.some(({ address }) => address === gateway))
     return undefined
   if (hosts.every(({ address }) => isLoopback(address))) return undefined
-  return hosts.flatMap(({ channels }) => channels).find(({ kind }) => kind === 'icmp')
+  return hosts.flatMap(({ channels }) => channels).find(({ kind: candidateFamily }) => candidateFamily === 'icmp')
 }

@@ -2,8 +2,8 @@ import { describe, expect, it } from 'vitest'
 import { toAlertPolicy } from './alerting.ts'
 import { loadConfiguration } from './load.ts'
 import { formatProblems } from './problem.ts'
-import { risks } from './risks/risks.ts'
-import { secretsOf } from './secret.ts'
+import { findConfigurationRisks } from './risks/risks.ts'
+import { collectSecrets } from './secret.ts'
 import { TEST_REGISTRIES } from './testing/registries.ts'
 
 const HOST = 'hosts: [{ name: pve1, address: 10.0.0.1, probes: [icmp] }]\n'
@@ -58,7 +58,7 @@ describe('the alerting configuration', () => {
 
   it('a channel can be given as a single secret URL', () => {
     const { channels } = accepted('channels: [{ name: chat, type: url, url: { env: CHAT_URL } }]').alerting
-    expect(secretsOf(channels[0]?.settings).map(({ path }) => path)).toEqual(['url'])
+    expect(collectSecrets(channels[0]?.settings).map(({ path }) => path)).toEqual(['url'])
     expect(refused('channels: [{ name: chat, type: url, url: "discord://token@id" }]')[0]).toContain(
       'secrets cannot be written inline',
     )
@@ -123,7 +123,7 @@ describe('the alert policy', () => {
     name,
     type: 'chat',
     local: false,
-    loops: false,
+    loopsBack: false,
     rate: { burst: 1, refillMs: 1 },
   })
 
@@ -143,7 +143,7 @@ describe('the alert policy', () => {
 })
 
 describe('alerting risks', () => {
-  const codes = (text: string) => risks(accepted(text)).map(({ code }) => code)
+  const codes = (text: string) => findConfigurationRisks(accepted(text)).map(({ code }) => code)
 
   it('mode act is a risk with no channel, a single channel or no heartbeat', () => {
     expect(codes('mode: act')).toContain('acting-untold')
@@ -161,9 +161,12 @@ describe('alerting risks', () => {
   })
 
   it('missing secrets of channels and heartbeats are reported', () => {
-    const missing = risks(accepted(`${CHANNELS}heartbeats: [{ name: hc, type: ping, url: { env: NO_SUCH } }]`), {
-      revealSecrets: true,
-    })
+    const missing = findConfigurationRisks(
+      accepted(`${CHANNELS}heartbeats: [{ name: hc, type: ping, url: { env: NO_SUCH } }]`),
+      {
+        revealSecrets: true,
+      },
+    )
     const secrets = missing.filter(({ code }) => code === 'secret-missing')
     expect(secrets.map(({ sentence }) => sentence)).toEqual([
       'The webhook of chat is missing: the environment variable CHAT is not set.',

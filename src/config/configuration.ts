@@ -1,19 +1,19 @@
 import { dirname, resolve as resolvePath } from 'node:path'
 import { isRecord } from '../core/json.ts'
-import type { Proof } from '../core/state/features/evidence.ts'
+import type { LivenessLevel } from '../core/state/features/evidence.ts'
 import type { DeviceRef } from '../core/state/features/power.ts'
 import { resolveAlerting } from './alerting.ts'
 import type { ConfigFinding } from './checks/finding.ts'
-import { upsFindings } from './checks/ups.ts'
-import { nodesFindings, resolveNodes } from './nodes.ts'
+import { checkUpsSection } from './checks/ups.ts'
+import { resolveNodes, validateNodesSection } from './nodes.ts'
 import { type Path, valueAt } from './path.ts'
 import { resolveCluster } from './proxmox.ts'
 import type { Registries } from './registry.ts'
 import type { ParsedFile } from './schema/configuration.ts'
-import { host as hostSchema, sharedNodeFindings } from './schema/hosts.ts'
+import { findDuplicateNodes, hostSchema } from './schema/hosts.ts'
 import type { ParsedDevice } from './schema/power-devices.ts'
 import type { ProbeEntry } from './schema/probes.ts'
-import { resolveUpdates, updatesFindings } from './updates.ts'
+import { auditUpdateSettings, resolveUpdates } from './updates.ts'
 import { resolveUps } from './ups.ts'
 import { formatDuration } from './values.ts'
 
@@ -36,27 +36,27 @@ export function resolveConfiguration(
   registries: Registries,
   file?: string,
 ): ResolvedConfiguration {
-  const watched: ProbedTarget[] = []
+  const targets: ProbedTarget[] = []
   // A probe given only by name is identical for every host, so it is resolved once.
-  const known = new Map<ProbeEntry, ProbeConfiguration>()
-  const probesOf: ProbeResolver = (entries, path) => {
+  const probeCache = new Map<ProbeEntry, ProbeConfiguration>()
+  const resolveProbes: ProbeResolver = (entries, path) => {
     const probes = entries.map((entry) => {
-      const probe = known.get(entry) ?? toProbeConfiguration(entry, registries)
-      if (typeof entry === 'string') known.set(entry, probe)
+      const probe = probeCache.get(entry) ?? toProbeConfiguration(entry, registries)
+      if (typeof entry === 'string') probeCache.set(entry, probe)
       return probe
     })
-    watched.push({ probes, path: [...path, 'probes'] })
+    targets.push({ probes, path: [...path, 'probes'] })
     return probes
   }
-  const configuration = buildConfiguration(parsed, registries, probesOf, file)
-  const intervalGiven = valueAt(data, ['rounds', 'interval']) !== undefined
+  const configuration = buildConfiguration(parsed, registries, resolveProbes, file)
+  const isIntervalSet = valueAt(data, ['rounds', 'interval']) !== undefined
   const findings = [
-    ...watched.flatMap(findDuplicateProbes),
-    ...nodesFindings(parsed),
-    ...sharedNodeFindings(parsed.hosts),
-    ...upsFindings(parsed),
-    ...updatesFindings(parsed),
-    ...checkRoundInterval(parsed.rounds.intervalMs, slowestProbe(watched, registries), intervalGiven),
+    ...targets.flatMap(findDuplicateProbes),
+    ...validateNodesSection(parsed),
+    ...findDuplicateNodes(parsed.hosts),
+    ...checkUpsSection(parsed),
+    ...auditUpdateSettings(parsed),
+    ...checkRoundInterval(parsed.rounds.intervalMs, findSlowestProbe(targets, registries), isIntervalSet),
   ]
   return { configuration, findings }
 }
@@ -64,27 +64,35 @@ export function resolveConfiguration(
 type ProbeResolver = (entries: readonly ProbeEntry[], path: Path) => readonly ProbeConfiguration[]
 
 /** Builds the configuration. Sections that are not mentioned here pass through unchanged. */
-export function buildConfiguration(parsed: ParsedFile, registries: Registries, probesOf: ProbeResolver, file?: string) {
+export function buildConfiguration(
+  parsed: ParsedFile,
+  registries: Registries,
+  resolveProbes: ProbeResolver,
+  file?: string,
+) {
   const { channels, alerts, hooks, relay, heartbeats, deadman, guests, ...sections } = parsed
   const { rounds, recovery, http } = sections
-  const absolute = (path: string) => resolvePath(file === undefined ? '.' : dirname(file), path)
-  const tls = http.tls && { certificateFile: absolute(http.tls.certificateFile), keyFile: absolute(http.tls.keyFile) }
+  const toAbsolute = (path: string) => resolvePath(file === undefined ? '.' : dirname(file), path)
+  const tls = http.tls && {
+    certificateFile: toAbsolute(http.tls.certificateFile),
+    keyFile: toAbsolute(http.tls.keyFile),
+  }
   return {
     ...sections,
     /** The configuration file, or undefined if the configuration came from the environment alone. */
     file,
     /** The absolute path of the state directory. */
-    stateDirectory: absolute(parsed.stateDirectory),
+    stateDirectory: toAbsolute(parsed.stateDirectory),
     http: tls === undefined ? http : { ...http, tls },
-    images: parsed.images && { ...parsed.images, paths: parsed.images.paths.map(absolute) as readonly string[] },
-    pair: parsed.pair && withAbsoluteFiles(parsed.pair, absolute),
+    images: parsed.images && { ...parsed.images, paths: parsed.images.paths.map(toAbsolute) as readonly string[] },
+    pair: parsed.pair && withAbsoluteTlsPaths(parsed.pair, toAbsolute),
     recovery: {
       ...recovery,
       bootGraceMs: recovery.bootGraceMs ?? recovery.offHoldMs,
       startupGraceMs: recovery.startupGraceMs ?? rounds.intervalMs * rounds.failureThreshold,
     },
     references: parsed.references.map(({ probes, ...reference }, index) => {
-      return { ...reference, channels: probesOf(probes, ['references', index]) } as const
+      return { ...reference, channels: resolveProbes(probes, ['references', index]) } as const
     }),
     powerDevices: parsed.powerDevices.map((device) => toDeviceConfiguration(device, registries)),
     alerting: resolveAlerting(parsed),
@@ -94,30 +102,33 @@ export function buildConfiguration(parsed: ParsedFile, registries: Registries, p
     ...resolveNodes(parsed),
     hosts: [
       ...parsed.hosts.map((host, index) =>
-        toHostConfiguration(host, recovery, probesOf(host.probes, ['hosts', index])),
+        toHostConfiguration(host, recovery, resolveProbes(host.probes, ['hosts', index])),
       ),
-      ...deadmanHosts(deadman, registries).map((host, index) => {
-        return toHostConfiguration(host, recovery, probesOf(host.probes, ['deadman', 'probe', index]))
+      ...buildDeadmanHosts(deadman, registries).map((host, index) => {
+        return toHostConfiguration(host, recovery, resolveProbes(host.probes, ['deadman', 'probe', index]))
       }),
     ],
   } as const
 }
 
-function withAbsoluteFiles(pair: NonNullable<ParsedFile['pair']>, absolute: (path: string) => string): typeof pair {
+function withAbsoluteTlsPaths(
+  pair: NonNullable<ParsedFile['pair']>,
+  toAbsolute: (path: string) => string,
+): typeof pair {
   if (pair.tls === undefined) return pair
-  return { ...pair, tls: Object.fromEntries(Object.entries(pair.tls).map(([key, path]) => [key, absolute(path)])) }
+  return { ...pair, tls: Object.fromEntries(Object.entries(pair.tls).map(([key, path]) => [key, toAbsolute(path)])) }
 }
 
 function toHostConfiguration(
   host: ParsedFile['hosts'][number],
   recovery: ParsedFile['recovery'],
-  resolved: readonly ProbeConfiguration[],
+  resolvedProbes: readonly ProbeConfiguration[],
 ) {
   const { probes, power, fallback, offHoldMs = recovery.offHoldMs, bootGraceMs, onWedged, ...rest } = host
   const levels = [power, fallback].filter((level) => level.length > 0).map((level) => level.map(toDeviceRef))
   return {
     /** The host's probes. The field is called `channels` to match the core's `HostPolicy` type. */
-    channels: resolved,
+    channels: resolvedProbes,
     /**
      * The host's primary outlets, followed by its fallback outlets. The list is empty if the host is only monitored.
      */
@@ -130,7 +141,7 @@ function toHostConfiguration(
 }
 
 /** Turns the addresses under `deadman.probe` into hosts with default settings, in a cluster of their own. */
-function deadmanHosts({ probe }: ParsedFile['deadman'], { probes }: Registries) {
+function buildDeadmanHosts({ probe }: ParsedFile['deadman'], { probes }: Registries) {
   if (probe.length === 0) return []
   const schema = hostSchema(probes)
   return probe.map((entry) => ({
@@ -150,7 +161,7 @@ function toProbeConfiguration(entry: ProbeEntry, { probes }: Registries): ProbeC
   const declaration = probes[kind] as Registries['probes'][string]
   const settings = typeof entry === 'string' ? declaration.schema.parse({}) : entry[kind]
   const port = isRecord(settings) && typeof settings.port === 'number' ? `:${settings.port}` : ''
-  return { name: `${kind}${port}`, kind, settings, proves: declaration.provesWith(settings) }
+  return { name: `${kind}${port}`, kind, settings, proves: declaration.getLivenessLevel(settings) }
 }
 
 function findDuplicateProbes({ probes, path }: ProbedTarget): ConfigFinding[] {
@@ -167,11 +178,11 @@ type SlowestProbe = { readonly ms: number; readonly name: string; readonly path:
  * Returns the slowest probe. All probes run concurrently, so the slowest one determines how long a round of probes
  * takes.
  */
-function slowestProbe(watched: readonly ProbedTarget[], { probes }: Registries): SlowestProbe | undefined {
+function findSlowestProbe(targets: readonly ProbedTarget[], { probes }: Registries): SlowestProbe | undefined {
   let slowest: SlowestProbe | undefined
-  for (const { probes: own, path } of watched) {
-    for (const [index, { kind, settings, name }] of own.entries()) {
-      const ms = (probes[kind] as Registries['probes'][string]).maxMs(settings)
+  for (const { probes: targetProbes, path } of targets) {
+    for (const [index, { kind, settings, name }] of targetProbes.entries()) {
+      const ms = (probes[kind] as Registries['probes'][string]).maxDurationMs(settings)
       if (slowest === undefined || ms > slowest.ms) slowest = { ms, name, path: [...path, index] }
     }
   }
@@ -181,15 +192,15 @@ function slowestProbe(watched: readonly ProbedTarget[], { probes }: Registries):
 function checkRoundInterval(
   intervalMs: number,
   slowest: SlowestProbe | undefined,
-  intervalGiven: boolean,
+  isIntervalSet: boolean,
 ): ConfigFinding[] {
   if (slowest === undefined || slowest.ms < intervalMs) return []
-  const took = formatDuration(slowest.ms)
-  if (!intervalGiven) {
-    const message = `the probe ${slowest.name} may take ${took}, but it must finish within \`rounds.interval\`, which is ${formatDuration(intervalMs)} by default`
+  const duration = formatDuration(slowest.ms)
+  if (!isIntervalSet) {
+    const message = `the probe ${slowest.name} may take ${duration}, but it must finish within \`rounds.interval\`, which is ${formatDuration(intervalMs)} by default`
     return [{ path: slowest.path, message }]
   }
-  const message = `the interval must be longer than the slowest probe, but ${slowest.name} may take ${took}`
+  const message = `the interval must be longer than the slowest probe, but ${slowest.name} may take ${duration}`
   return [{ path: ['rounds', 'interval'], first: slowest.path, message, value: formatDuration(intervalMs) }]
 }
 
@@ -229,5 +240,5 @@ export type ProbeConfiguration = {
   readonly name: string
   readonly kind: string
   readonly settings: unknown
-  readonly proves: Proof
+  readonly proves: LivenessLevel
 }

@@ -1,5 +1,5 @@
+import { escapeInvisible } from '../core/escape.ts'
 import { isRecord } from '../core/json.ts'
-import { escapeInvisible } from '../core/visible.ts'
 import type { ConfigSectionKey } from '../ports/power-device.ts'
 import { entryName, isNetworkAddress } from './values.ts'
 
@@ -18,7 +18,7 @@ export type InitialDevice = {
   readonly section: readonly ConfigSectionKey[]
   readonly model?: string
   /** A sentence that explains how the device numbers its outlets. */
-  readonly numbering?: string
+  readonly outletNumberingHint?: string
   readonly outlets: readonly InitialOutlet[]
 }
 
@@ -40,8 +40,8 @@ export function renderInitialConfiguration(initial: InitialConfiguration): strin
   const guesses = initial.devices.flatMap(({ name, outlets }) =>
     outlets.map((outlet) => guessHost(name, outlet, initial)),
   )
-  const known = guesses.filter(({ address }) => address !== undefined)
-  const unknown = guesses.filter(({ address }) => address === undefined)
+  const hostsWithAddress = guesses.filter(({ address }) => address !== undefined)
+  const hostsWithoutAddress = guesses.filter(({ address }) => address === undefined)
   return [
     ...headerLines(),
     ...referenceLines(initial.gateway),
@@ -49,11 +49,11 @@ export function renderInitialConfiguration(initial: InitialConfiguration): strin
     ...initial.devices.flatMap(powerDeviceLines),
     ...channelLines(),
     'hosts:',
-    ...(known.length === 0
+    ...(hostsWithAddress.length === 0
       ? ['  # No hosts are configured yet. Uncomment the lines below and fill in the addresses.']
       : []),
-    ...uniqueNames(known).flatMap((guess) => hostLines(guess, '  ')),
-    ...unknown.flatMap((guess) => hostLines(guess, '  # ')),
+    ...deduplicateNames(hostsWithAddress).flatMap((guess) => hostLines(guess, '  ')),
+    ...hostsWithoutAddress.flatMap((guess) => hostLines(guess, '  # ')),
     '  # A machine without a power device is only monitored:',
     '  # - name: NAME',
     '  #   address: ADDRESS',
@@ -87,56 +87,58 @@ function headerLines(): string[] {
 }
 
 function referenceLines(gateway: string | undefined): string[] {
-  const found = gateway !== undefined && isNetworkAddress(gateway)
+  const hasGateway = gateway !== undefined && isNetworkAddress(gateway)
   return [
     '# Targets that always respond while the network is healthy. Without one, a loose cable on this machine makes every host look dead.',
     'references:',
-    `  ${found ? '' : '# '}- { name: gateway, address: ${found ? JSON.stringify(gateway) : 'ADDRESS'}, probes: [icmp] }`,
+    `  ${hasGateway ? '' : '# '}- { name: gateway, address: ${hasGateway ? JSON.stringify(gateway) : 'ADDRESS'}, probes: [icmp] }`,
     '',
   ]
 }
 
-function powerDeviceLines({ name, driver, section, model, numbering, outlets }: InitialDevice): string[] {
-  const last = outlets.at(-1)?.outlet ?? ''
+function powerDeviceLines({ name, driver, section, model, outletNumberingHint, outlets }: InitialDevice): string[] {
+  const lastOutlet = outlets.at(-1)?.outlet ?? ''
   const outletLines = [
-    `    # These outlets were found.${numbering === undefined ? '' : ` ${numbering}`}`,
+    `    # These outlets were found.${outletNumberingHint === undefined ? '' : ` ${outletNumberingHint}`}`,
     ...outlets.map((outlet) => `    #   ${describeOutlet(outlet)}`),
     '    # List any outlet that must never be switched automatically, or that may draw more than 150 W:',
     '    # outlets:',
-    `    #   - { outlet: ${outletValue(last)}, label: NAS, protected: true, maxWatts: 150 }`,
+    `    #   - { outlet: ${formatOutletValue(lastOutlet)}, label: NAS, protected: true, maxWatts: 150 }`,
   ]
   return [
     `  - name: ${name}${model === undefined ? '' : `   # ${sanitizeForComment(model)}`}`,
     `    driver: ${driver}`,
     ...section.flatMap(settingLines),
-    ...(last === '' ? [] : outletLines),
+    ...(lastOutlet === '' ? [] : outletLines),
     '',
   ]
 }
 
 function settingLines({ key, value, example, comment }: ConfigSectionKey): string[] {
   const isSecret = isRecord(value) && 'env' in value
-  const remark = comment ?? (isSecret ? `or { file: PATH }; never the ${key} itself` : undefined)
-  const tail = remark === undefined ? '' : `   # ${remark}`
+  const commentText = comment ?? (isSecret ? `or { file: PATH }; never the ${key} itself` : undefined)
+  const commentSuffix = commentText === undefined ? '' : `   # ${commentText}`
   if (value !== undefined)
-    return [`    ${key}: ${isSecret ? `{ env: ${quoteIfNeeded(String(value.env))} }` : inlineYaml(value)}${tail}`]
-  return example === undefined ? [] : [`    # ${key}: ${example}${tail}`]
+    return [
+      `    ${key}: ${isSecret ? `{ env: ${quoteIfNeeded(String(value.env))} }` : formatInlineYaml(value)}${commentSuffix}`,
+    ]
+  return example === undefined ? [] : [`    # ${key}: ${example}${commentSuffix}`]
 }
 
 /** Formats a value as single-line YAML. */
-function inlineYaml(value: unknown): string {
-  if (Array.isArray(value)) return `[${value.map(inlineYaml).join(', ')}]`
+function formatInlineYaml(value: unknown): string {
+  if (Array.isArray(value)) return `[${value.map(formatInlineYaml).join(', ')}]`
   if (!isRecord(value)) return escapeInvisible(JSON.stringify(value))
   const pairs = Object.entries(value).filter(([, item]) => item !== undefined)
-  return `{ ${pairs.map(([key, item]) => `${quoteIfNeeded(key)}: ${inlineYaml(item)}`).join(', ')} }`
+  return `{ ${pairs.map(([key, item]) => `${quoteIfNeeded(key)}: ${formatInlineYaml(item)}`).join(', ')} }`
 }
 
 function quoteIfNeeded(text: string): string {
-  return /^[A-Za-z][\w.]*$/.test(text) ? text : inlineYaml(text)
+  return /^[A-Za-z][\w.]*$/.test(text) ? text : formatInlineYaml(text)
 }
 
-function outletValue(outlet: string): string {
-  return /^\d{1,5}$/.test(outlet) ? outlet : inlineYaml(outlet)
+function formatOutletValue(outlet: string): string {
+  return /^\d{1,5}$/.test(outlet) ? outlet : formatInlineYaml(outlet)
 }
 
 /** Returns example notification channels, which are commented out because the user has to choose and configure them. */
@@ -167,11 +169,11 @@ function guessHost(device: string, outlet: InitialOutlet, { addresses = {}, macs
     .replaceAll(/[^a-z0-9._-]+/g, '-')
     .replaceAll(/^[^a-z0-9]+|[^a-z0-9]+$/g, '')
     .slice(0, 63)
-  const usable = entryName().safeParse(name).success ? name : defaultHostName(outlet.outlet)
+  const hostName = entryName().safeParse(name).success ? name : defaultHostName(outlet.outlet)
   const address = outlet.host === undefined ? undefined : addresses[outlet.host]
   return address !== undefined && isNetworkAddress(address)
-    ? { device, outlet, name: usable, address, mac: macs?.get(outlet.host ?? '') }
-    : { device, outlet, name: usable }
+    ? { device, outlet, name: hostName, address, mac: macs?.get(outlet.host ?? '') }
+    : { device, outlet, name: hostName }
 }
 
 function defaultHostName(outlet: string): string {
@@ -182,7 +184,7 @@ function defaultHostName(outlet: string): string {
  * Makes the host names unique by appending the outlet number. Outlets with the same alias are not merged, because they
  * may belong to different machines.
  */
-function uniqueNames(guesses: readonly HostGuess[]): HostGuess[] {
+function deduplicateNames(guesses: readonly HostGuess[]): HostGuess[] {
   const seen = new Set<string>()
   return guesses.map((guess) => {
     const name = seen.has(guess.name) ? `${guess.name}-outlet-${guess.outlet.outlet}`.slice(0, 63) : guess.name
@@ -192,13 +194,13 @@ function uniqueNames(guesses: readonly HostGuess[]): HostGuess[] {
 }
 
 function hostLines({ device, outlet, name, address, mac }: HostGuess, indent: string): string[] {
-  const which = outlet.outlet === '' ? '' : `, outlet: ${outletValue(outlet.outlet)}`
+  const outletSuffix = outlet.outlet === '' ? '' : `, outlet: ${formatOutletValue(outlet.outlet)}`
   return [
     `${indent}- name: ${JSON.stringify(name)}   # ${describeOutlet(outlet)}`,
     `${indent}  address: ${address === undefined ? 'ADDRESS' : JSON.stringify(address)}`,
     `${indent}  probes: [icmp, https]   # https: the Proxmox web service on port 8006`,
-    `${indent}  power: [{ device: ${device}${which} }]`,
-    ...(mac === undefined ? [] : [`${indent}  wakeOnLan: ${inlineYaml({ mac })}`]),
+    `${indent}  power: [{ device: ${device}${outletSuffix} }]`,
+    ...(mac === undefined ? [] : [`${indent}  wakeOnLan: ${formatInlineYaml({ mac })}`]),
   ]
 }
 

@@ -43,8 +43,8 @@ export function configurationJsonSchema(registries: Registries): JsonSchema {
 }
 
 /** Rewrites a default given in milliseconds as a duration string. */
-function formatDefault(declared: z.core.$ZodTypes, schema: JsonSchema): void {
-  const { def } = declared._zod
+function formatDefault(zodSchema: z.core.$ZodTypes, schema: JsonSchema): void {
+  const { def } = zodSchema._zod
   if (def.type !== 'default' || typeof def.defaultValue !== 'number' || schema.type !== 'string') return
   schema.default = formatDuration(def.defaultValue)
 }
@@ -55,8 +55,8 @@ function formatDefault(declared: z.core.$ZodTypes, schema: JsonSchema): void {
 export function matchingAlternatives(schema: JsonSchema, value: unknown): JsonSchema[] {
   const options = schema.oneOf ?? schema.anyOf
   if (options === undefined) return [schema]
-  const fitting = options.filter((option) => matchesAlternative(option, value))
-  return (fitting.length > 0 ? fitting : options).flatMap((option) => matchingAlternatives(option, value))
+  const matches = options.filter((option) => matchesAlternative(option, value))
+  return (matches.length > 0 ? matches : options).flatMap((option) => matchingAlternatives(option, value))
 }
 
 function matchesAlternative(option: JsonSchema, value: unknown): boolean {
@@ -69,53 +69,53 @@ function matchesAlternative(option: JsonSchema, value: unknown): boolean {
     return false
   }
   if (!isRecord(value)) return true
-  return Object.entries(option.properties ?? {}).every(([key, { const: wanted }]) => {
-    return wanted === undefined || value[key] === wanted
+  return Object.entries(option.properties ?? {}).every(([key, { const: expectedValue }]) => {
+    return expectedValue === undefined || value[key] === expectedValue
   })
 }
 
 /** Returns every schema that could describe the value at `path` in `data`. */
-export function schemasAt(root: JsonSchema, data: unknown, path: Path): JsonSchema[] {
+export function findSchemasAtPath(root: JsonSchema, data: unknown, path: Path): JsonSchema[] {
   let found = matchingAlternatives(root, data)
   for (let length = 1; length <= path.length; length++) {
-    const step = path[length - 1] as string | number
+    const segment = path[length - 1] as string | number
     const value = valueAt(data, path.slice(0, length))
     found = found
-      .flatMap((schema) => childSchemas(schema, step))
+      .flatMap((schema) => childSchemas(schema, segment))
       .flatMap((schema) => matchingAlternatives(schema, value))
   }
   return found
 }
 
-function childSchemas(schema: JsonSchema, step: string | number): JsonSchema[] {
-  if (typeof step === 'number') return schema.items === undefined ? [] : [schema.items]
+function childSchemas(schema: JsonSchema, segment: string | number): JsonSchema[] {
+  if (typeof segment === 'number') return schema.items === undefined ? [] : [schema.items]
   const properties = schema.properties ?? {}
-  if (Object.hasOwn(properties, step)) return [properties[step] as JsonSchema]
+  if (Object.hasOwn(properties, segment)) return [properties[segment] as JsonSchema]
   return typeof schema.additionalProperties === 'object' ? [schema.additionalProperties] : []
 }
 
 /** Returns the keys that the map at `path` may have. */
-export function keysAt(root: JsonSchema, data: unknown, path: Path): string[] {
-  return [...new Set(schemasAt(root, data, path).flatMap((schema) => Object.keys(schema.properties ?? {})))]
+export function listAllowedKeys(root: JsonSchema, data: unknown, path: Path): string[] {
+  return [...new Set(findSchemasAtPath(root, data, path).flatMap((schema) => Object.keys(schema.properties ?? {})))]
 }
 
 /** Returns the names of the top-level sections that accept `key` directly. Lists are not searched. */
-export function sectionsWithKey(root: JsonSchema, key: string): string[] {
+export function findSectionsWithKey(root: JsonSchema, key: string): string[] {
   return Object.entries(root.properties ?? {})
     .filter(([, section]) => Object.hasOwn(section.properties ?? {}, key))
     .map(([name]) => name)
 }
 
 /** Returns every key that can appear anywhere in the file. */
-export function allKeys(schema: JsonSchema): ReadonlySet<string> {
+export function collectSchemaKeys(schema: JsonSchema): ReadonlySet<string> {
   const keys = new Set<string>()
-  const open = [schema]
-  for (let next = open.pop(); next !== undefined; next = open.pop()) {
+  const stack = [schema]
+  for (let next = stack.pop(); next !== undefined; next = stack.pop()) {
     for (const [key, child] of Object.entries(next.properties ?? {})) {
       keys.add(key)
-      open.push(child)
+      stack.push(child)
     }
-    open.push(...(next.oneOf ?? []), ...(next.anyOf ?? []), ...(next.allOf ?? []), ...(next.items ? [next.items] : []))
+    stack.push(...(next.oneOf ?? []), ...(next.anyOf ?? []), ...(next.allOf ?? []), ...(next.items ? [next.items] : []))
   }
   return keys
 }

@@ -1,25 +1,25 @@
 import { isRecord } from '../core/json.ts'
-import { append } from '../core/long-lists.ts'
+import { append } from '../core/large-arrays.ts'
 import type { ConfigFinding } from './checks/finding.ts'
 import { findInlineSecrets } from './checks/inline-secrets.ts'
-import { mappingFindings } from './checks/mapping.ts'
-import { clustersWithoutHosts, duplicateNames, unknownAlertingNames } from './checks/names.ts'
-import { outlineOf } from './checks/sketch.ts'
+import { checkAlertingReferences, checkClustersHaveHosts, checkDuplicateNames } from './checks/names.ts'
+import { checkOutletMapping } from './checks/outlet-mapping.ts'
+import { buildConfigOutline } from './checks/outline.ts'
 import type { Configuration } from './configuration.ts'
 import { resolveConfiguration } from './configuration.ts'
 import { overlayEnvironment } from './environment/overlay.ts'
 import type { Environment } from './environment/variables.ts'
-import { allKeys, configurationJsonSchema, type JsonSchema } from './json-schema.ts'
+import { collectSchemaKeys, configurationJsonSchema, type JsonSchema } from './json-schema.ts'
 import { type Problem, sortProblems, type Warning } from './problem.ts'
 import { applyCorrections } from './problems/corrections.ts'
-import { issueProblems } from './problems/issues.ts'
-import { describeLocation, problemAt, type ValueSources, type VariableOrigins } from './problems/origins.ts'
-import { defaultIssueMessage } from './problems/sentences.ts'
+import { defaultIssueMessage } from './problems/issue-messages.ts'
+import { issuesToProblems } from './problems/issues.ts'
+import { createProblemAtPath, describeLocation, type ValueSources, type VariableOrigins } from './problems/origins.ts'
 import type { Registries } from './registry.ts'
 import { configurationSchema } from './schema/configuration.ts'
-import { normalizePastedText } from './slips/as-seen.ts'
-import { explainMistakes } from './slips/explain.ts'
-import type { TextChecker } from './slips/find.ts'
+import { explainMistakes } from './typos/explain.ts'
+import { normalizePastedText } from './typos/normalize.ts'
+import type { TextChecker } from './typos/repair.ts'
 import { readDocument, type SourceDocument } from './yaml/document.ts'
 
 /**
@@ -57,52 +57,55 @@ const MAX_DIAGNOSED_LENGTH = 64 * 1024
  */
 export function loadConfiguration(source: ConfigurationSource, registries: Registries): LoadResult {
   const { text, file = 'configuration' } = source
-  const written = loadText(source, registries)
-  if (written.ok || text === undefined) return written
-  const seen = normalizePastedText(text)
-  const loaded = seen === text.replaceAll('\r\n', '\n') ? written : loadText({ ...source, text: seen }, registries)
-  if (loaded.ok || seen.length > MAX_DIAGNOSED_LENGTH) return loaded
-  const judge: TextChecker = {
-    parse(changed) {
-      const { document, problems } = readDocument(changed, file)
+  const initialResult = loadText(source, registries)
+  if (initialResult.ok || text === undefined) return initialResult
+  const normalizedText = normalizePastedText(text)
+  const normalizedResult =
+    normalizedText === text.replaceAll('\r\n', '\n')
+      ? initialResult
+      : loadText({ ...source, text: normalizedText }, registries)
+  if (normalizedResult.ok || normalizedText.length > MAX_DIAGNOSED_LENGTH) return normalizedResult
+  const checker: TextChecker = {
+    parse(editedText) {
+      const { document, problems } = readDocument(editedText, file)
       return { readable: document !== undefined, problems }
     },
-    load(changed) {
-      const parsed = this.parse(changed)
+    load(editedText) {
+      const parsed = this.parse(editedText)
       if (!parsed.readable) return parsed
-      const tried = loadText({ ...source, text: changed }, registries)
-      return { readable: true, problems: tried.ok ? [] : tried.problems }
+      const result = loadText({ ...source, text: editedText }, registries)
+      return { readable: true, problems: result.ok ? [] : result.problems }
     },
   }
-  const knownKeys = schemasFor(registries).keys()
-  return { ok: false, problems: sortProblems(explainMistakes(seen, { file, judge, knownKeys })) }
+  const knownKeys = getSchemas(registries).keys()
+  return { ok: false, problems: sortProblems(explainMistakes(normalizedText, { file, judge: checker, knownKeys })) }
 }
 
 function loadText({ file, text, env }: ConfigurationSource, registries: Registries): LoadResult {
-  const read = text === undefined ? { problems: [] } : readDocument(text, file ?? 'configuration')
-  const document: SourceDocument | undefined = 'document' in read ? read.document : undefined
-  if (text !== undefined && document === undefined) return { ok: false, problems: sortProblems(read.problems) }
+  const readResult = text === undefined ? { problems: [] } : readDocument(text, file ?? 'configuration')
+  const document: SourceDocument | undefined = 'document' in readResult ? readResult.document : undefined
+  if (text !== undefined && document === undefined) return { ok: false, problems: sortProblems(readResult.problems) }
   const overlaid = overlayEnvironment(withoutEmptySections(document?.data), env)
-  const places: ValueSources = { document, origins: overlaid.origins }
-  const { parsed, data } = validateWithCorrections(overlaid.data, schemasFor(registries).schema)
+  const sources: ValueSources = { document, origins: overlaid.origins }
+  const { parsed, data } = validateWithCorrections(overlaid.data, getSchemas(registries).schema)
   const findings = findContradictions(data, registries)
-  const problems = [...read.problems, ...overlaid.problems]
+  const problems = [...readResult.problems, ...overlaid.problems]
   if (parsed.success) {
     const resolved = resolveConfiguration(parsed.data, data, registries, file)
     append(findings, resolved.findings)
     if (findings.length + problems.length === 0) {
-      const written = { data: data as Record<string, unknown>, origins: overlaid.origins }
-      return { ok: true, configuration: resolved.configuration, warnings: overlaid.warnings, written }
+      const rawConfiguration = { data: data as Record<string, unknown>, origins: overlaid.origins }
+      return { ok: true, configuration: resolved.configuration, warnings: overlaid.warnings, written: rawConfiguration }
     }
   } else {
     append(
       problems,
-      issueProblems(parsed.error.issues, data, places, () => schemasFor(registries).described()),
+      issuesToProblems(parsed.error.issues, data, sources, () => getSchemas(registries).getJsonSchema()),
     )
   }
   append(
     problems,
-    findings.map((finding) => findingToProblem(finding, places)),
+    findings.map((finding) => findingToProblem(finding, sources)),
   )
   return { ok: false, problems: sortProblems(problems) }
 }
@@ -110,13 +113,13 @@ function loadText({ file, text, env }: ConfigurationSource, registries: Registri
 const MAX_CORRECTIONS = 3
 
 /** Validates the data and corrects unambiguous values. It takes several passes, because one error can hide another. */
-function validateWithCorrections(given: unknown, schema: Schemas['schema']) {
-  let data = given
+function validateWithCorrections(input: unknown, schema: Schemas['schema']) {
+  let data = input
   let parsed = schema.safeParse(data, { error: defaultIssueMessage })
-  for (let round = 0; !parsed.success && round < MAX_CORRECTIONS; round += 1) {
-    const meant = applyCorrections(data, parsed.error.issues)
-    if (meant === undefined) break
-    data = meant
+  for (let pass = 0; !parsed.success && pass < MAX_CORRECTIONS; pass += 1) {
+    const correctedData = applyCorrections(data, parsed.error.issues)
+    if (correctedData === undefined) break
+    data = correctedData
     parsed = schema.safeParse(data, { error: defaultIssueMessage })
   }
   return { parsed, data }
@@ -129,25 +132,28 @@ function withoutEmptySections(data: unknown): unknown {
 }
 
 function findContradictions(data: unknown, registries: Registries): ConfigFinding[] {
-  const drawn = outlineOf(data)
+  const outline = buildConfigOutline(data)
   return [
-    ...duplicateNames(drawn),
-    ...unknownAlertingNames(drawn),
-    ...clustersWithoutHosts(drawn),
-    ...mappingFindings(drawn, registries),
+    ...checkDuplicateNames(outline),
+    ...checkAlertingReferences(outline),
+    ...checkClustersHaveHosts(outline),
+    ...checkOutletMapping(outline, registries),
     ...findInlineSecrets(data),
   ]
 }
 
-function findingToProblem(finding: ConfigFinding, places: ValueSources): Problem {
+function findingToProblem(finding: ConfigFinding, sources: ValueSources): Problem {
   const { path, first, message, ...rest } = finding
-  const words = first === undefined ? undefined : describeLocation(places, first)
-  return problemAt(places, path, { ...rest, message: words === undefined ? message : `${message} (${words})` })
+  const firstLocation = first === undefined ? undefined : describeLocation(sources, first)
+  return createProblemAtPath(sources, path, {
+    ...rest,
+    message: firstLocation === undefined ? message : `${message} (${firstLocation})`,
+  })
 }
 
 type Schemas = {
   readonly schema: ReturnType<typeof configurationSchema>
-  readonly described: () => JsonSchema
+  readonly getJsonSchema: () => JsonSchema
   /** Returns every key that can appear anywhere in the file. */
   readonly keys: () => ReadonlySet<string>
 }
@@ -158,18 +164,18 @@ const schemaCache = new WeakMap<Registries, Schemas>()
  * Returns the schemas for the registries. They are cached because building them takes milliseconds. The JSON Schema is
  * only needed for suggestions, so it is built lazily.
  */
-function schemasFor(registries: Registries): Schemas {
-  const known = schemaCache.get(registries)
-  if (known !== undefined) return known
-  let described: JsonSchema | undefined
-  const made: Schemas = {
+function getSchemas(registries: Registries): Schemas {
+  const cachedSchemas = schemaCache.get(registries)
+  if (cachedSchemas !== undefined) return cachedSchemas
+  let jsonSchema: JsonSchema | undefined
+  const schemas: Schemas = {
     schema: configurationSchema(registries),
-    described: () => {
-      described ??= configurationJsonSchema(registries)
-      return described
+    getJsonSchema: () => {
+      jsonSchema ??= configurationJsonSchema(registries)
+      return jsonSchema
     },
-    keys: () => allKeys(made.described()),
+    keys: () => collectSchemaKeys(schemas.getJsonSchema()),
   }
-  schemaCache.set(registries, made)
-  return made
+  schemaCache.set(registries, schemas)
+  return schemas
 }

@@ -1,5 +1,5 @@
 import { describe, expect, it } from 'vitest'
-import { detectConfigurationSource, locateFile } from './locate.ts'
+import { detectConfigurationSource, locateConfigFile } from './locate.ts'
 
 const there =
   (...files: string[]) =>
@@ -11,11 +11,11 @@ describe('locateFile', () => {
   it('locateFile tries --config, the variable, the current folder and /etc in that order', () => {
     const env = { PROXMOX_WATCHDOG_CONFIG: '/srv/w.yaml' }
     const all = there('./proxmox-watchdog.yaml', ETC)
-    expect(locateFile('mine.yaml', env, all)).toMatchObject({ how: 'named', file: 'mine.yaml' })
-    expect(locateFile(undefined, env, all)).toMatchObject({ how: 'named', file: '/srv/w.yaml' })
-    expect(locateFile(undefined, {}, all)).toEqual({ how: 'usual', file: './proxmox-watchdog.yaml' })
-    expect(locateFile(undefined, {}, there(ETC))).toEqual({ how: 'usual', file: ETC })
-    expect(locateFile(undefined, { PROXMOX_WATCHDOG_CONFIG: '' }, there())).toEqual({ how: 'none' })
+    expect(locateConfigFile('mine.yaml', env, all)).toMatchObject({ how: 'named', file: 'mine.yaml' })
+    expect(locateConfigFile(undefined, env, all)).toMatchObject({ how: 'named', file: '/srv/w.yaml' })
+    expect(locateConfigFile(undefined, {}, all)).toEqual({ how: 'usual', file: './proxmox-watchdog.yaml' })
+    expect(locateConfigFile(undefined, {}, there(ETC))).toEqual({ how: 'usual', file: ETC })
+    expect(locateConfigFile(undefined, { PROXMOX_WATCHDOG_CONFIG: '' }, there())).toEqual({ how: 'none' })
   })
 })
 

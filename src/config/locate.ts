@@ -18,14 +18,14 @@ export type LocatedFile =
   | { readonly how: 'none' }
 
 /** Chooses the file to load: `--config`, then PROXMOX_WATCHDOG_CONFIG, then the first default path that exists. */
-export function locateFile(
-  wanted: string | undefined,
+export function locateConfigFile(
+  flagValue: string | undefined,
   env: Environment,
   fileExists: (file: string) => boolean,
 ): LocatedFile {
-  if (wanted !== undefined) return { how: 'named', file: wanted, by: '--config' }
-  const named = readVariable(env, CONFIG_FILE_VARIABLE)
-  if (named !== undefined) return { how: 'named', file: named, by: CONFIG_FILE_VARIABLE }
+  if (flagValue !== undefined) return { how: 'named', file: flagValue, by: '--config' }
+  const envValue = readVariable(env, CONFIG_FILE_VARIABLE)
+  if (envValue !== undefined) return { how: 'named', file: envValue, by: CONFIG_FILE_VARIABLE }
   const file = DEFAULT_CONFIG_FILES.find(fileExists)
   return file === undefined ? { how: 'none' } : { how: 'usual', file }
 }
@@ -38,6 +38,6 @@ export function detectConfigurationSource(
   env: Environment,
   fileExists: (file: string) => boolean,
 ): 'file' | 'environment' | 'none' {
-  if (locateFile(undefined, env, fileExists).how !== 'none') return 'file'
+  if (locateConfigFile(undefined, env, fileExists).how !== 'none') return 'file'
   return definedVariableNames(env).length > 0 ? 'environment' : 'none'
 }

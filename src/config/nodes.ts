@@ -1,6 +1,6 @@
 import { type ConfigFinding, describeUnknownName } from './checks/finding.ts'
 import type { ParsedFile } from './schema/configuration.ts'
-import { netconsole } from './schema/proxmox.ts'
+import { netconsoleSchema } from './schema/proxmox.ts'
 
 /**
  * Fills in the default for `nodes.hosts`, and enables the netconsole receiver if `nodes.witnesses` (crash logging) is
@@ -9,8 +9,8 @@ import { netconsole } from './schema/proxmox.ts'
 export function resolveNodes(parsed: ParsedFile) {
   const { nodes } = parsed
   return {
-    nodes: nodes && { ...nodes, hosts: nodes.hosts ?? clusterHosts(parsed) },
-    netconsole: parsed.netconsole ?? (nodes?.witnesses ? netconsole.parse({}) : undefined),
+    nodes: nodes && { ...nodes, hosts: nodes.hosts ?? listClusterHosts(parsed) },
+    netconsole: parsed.netconsole ?? (nodes?.witnesses ? netconsoleSchema.parse({}) : undefined),
   }
 }
 
@@ -20,23 +20,26 @@ type ClusterMembership = {
 }
 
 /** Returns the names of the hosts that belong to a cluster under `proxmox`. */
-export function clusterHosts({ hosts, proxmox }: ClusterMembership): readonly string[] {
+export function listClusterHosts({ hosts, proxmox }: ClusterMembership): readonly string[] {
   return hosts.filter((host) => proxmox.some(({ cluster }) => cluster === host.cluster)).map(({ name }) => name)
 }
 
-export function nodesFindings(parsed: ParsedFile): ConfigFinding[] {
+export function validateNodesSection(parsed: ParsedFile): ConfigFinding[] {
   const { nodes } = parsed
   if (nodes === undefined) return []
-  if (nodes.hosts === undefined && clusterHosts(parsed).length === 0) {
+  if (nodes.hosts === undefined && listClusterHosts(parsed).length === 0) {
     const message = 'no host belongs to a cluster under `proxmox`; add the cluster, or list the nodes in `nodes.hosts`'
     return [{ path: ['nodes'], message }]
   }
-  const known = parsed.hosts.map(({ name }) => name)
-  const unknown = (names: readonly string[], ...path: string[]) =>
+  const hostNames = parsed.hosts.map(({ name }) => name)
+  const findUnknownHosts = (names: readonly string[], ...path: string[]) =>
     names.flatMap((name, index) =>
-      known.includes(name)
+      hostNames.includes(name)
         ? []
-        : [{ path: ['nodes', ...path, index], ...describeUnknownName('host', name, known, 'hosts') }],
+        : [{ path: ['nodes', ...path, index], ...describeUnknownName('host', name, hostNames, 'hosts') }],
     )
-  return [...unknown(nodes.hosts ?? [], 'hosts'), ...unknown(nodes.bootGate.except, 'bootGate', 'except')]
+  return [
+    ...findUnknownHosts(nodes.hosts ?? [], 'hosts'),
+    ...findUnknownHosts(nodes.bootGate.except, 'bootGate', 'except'),
+  ]
 }

@@ -4,20 +4,21 @@ export type Path = readonly (string | number)[]
 /** Formats a path like `hosts[1].power[0].outlet`. */
 export function formatPath(path: Path): string {
   let text = ''
-  for (const step of path) text += typeof step === 'number' ? `[${step}]` : text === '' ? step : `.${step}`
+  for (const segment of path)
+    text += typeof segment === 'number' ? `[${segment}]` : text === '' ? segment : `.${segment}`
   return text
 }
 
 /** Returns the value at `path`, or undefined if there is none. Inherited properties are ignored. */
 export function valueAt(data: unknown, path: Path): unknown {
   let value = data
-  for (const step of path) {
-    if (typeof value !== 'object' || value === null || !Object.hasOwn(value, step)) return undefined
-    value = (value as Record<string | number, unknown>)[step]
+  for (const segment of path) {
+    if (typeof value !== 'object' || value === null || !Object.hasOwn(value, segment)) return undefined
+    value = (value as Record<string | number, unknown>)[segment]
   }
   return value
 }
 
-export function listOf(value: unknown): readonly unknown[] {
+export function arrayOrEmpty(value: unknown): readonly unknown[] {
   return Array.isArray(value) ? value : []
 }

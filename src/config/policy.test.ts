@@ -2,7 +2,7 @@ import { describe, expect, it } from 'vitest'
 import { toAlertPolicy } from './alerting.ts'
 import { loadConfiguration } from './load.ts'
 import { toPolicy } from './policy.ts'
-import { secretsOf } from './secret.ts'
+import { collectSecrets } from './secret.ts'
 import { TEST_REGISTRIES } from './testing/registries.ts'
 
 const TEXT = `powerDevices:
@@ -98,7 +98,7 @@ deadman: { expect: [{ name: home, token: ${secret} }], probe: [{ name: site, add
 `
   const configuration = configurationOf(text)
   const policies = [toPolicy(configuration), toAlertPolicy(configuration.alerting, [])]
-  expect(secretsOf(configuration)).toHaveLength(8)
-  expect(secretsOf(policies)).toEqual([])
+  expect(collectSecrets(configuration)).toHaveLength(8)
+  expect(collectSecrets(policies)).toEqual([])
   expect(JSON.stringify(policies)).not.toMatch(/private|settings/i)
 })

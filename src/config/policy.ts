@@ -19,7 +19,9 @@ export function toPolicy(configuration: Configuration, ownAddresses: readonly st
   )
   const probeLists = new Map<string, HostPolicy['channels']>()
   const rescue = configuration.nodes?.networkRescue
-  const rescued = new Set(rescue?.enabled || configuration.nodes?.networkCards.reset ? configuration.nodes?.hosts : [])
+  const rescueHosts = new Set(
+    rescue?.enabled || configuration.nodes?.networkCards.reset ? configuration.nodes?.hosts : [],
+  )
   return exactly<Policy>()({
     mode: configuration.mode,
     ...rounds,
@@ -29,17 +31,17 @@ export function toPolicy(configuration: Configuration, ownAddresses: readonly st
     ups: configuration.ups?.policy,
     updates: configuration.updates,
     hosts: configuration.hosts.map((host) => ({
-      mappingHash: mappingHash(host.levels, devices),
+      mappingHash: computeMappingHash(host.levels, devices),
       ...host,
       channels: probesWithoutSettings(host.channels, probeLists),
       runsHere: host.runsHere || isOwnAddress(host.address, ownAddresses),
-      ...(rescued.has(host.name) && { rescueWaitMs: rescue?.waitMs }),
+      ...(rescueHosts.has(host.name) && { rescueWaitMs: rescue?.waitMs }),
     })),
     references: configuration.references.map((reference) => {
       return { ...reference, channels: reference.channels.map(({ name }) => name) }
     }),
     devices: powerDevices.map(({ endpoint, secretInClear, settings, outlets, ...device }) => {
-      return { outlets: outletsOf(outlets, refs.get(device.name) ?? []), ...device }
+      return { outlets: buildOutletPolicies(outlets, refs.get(device.name) ?? []), ...device }
     }),
   })
 }
@@ -48,10 +50,10 @@ export function toPolicy(configuration: Configuration, ownAddresses: readonly st
  * Returns the probes without their settings. Hosts with the same probes share one list to save memory, since there may
  * be thousands of hosts.
  */
-function probesWithoutSettings(probes: readonly ProbeConfiguration[], known: Map<string, HostPolicy['channels']>) {
+function probesWithoutSettings(probes: readonly ProbeConfiguration[], cache: Map<string, HostPolicy['channels']>) {
   const key = probes.map(({ name, proves }) => `${name} ${proves}`).join()
-  const list = known.get(key) ?? probes.map(({ name, proves }) => ({ name, proves }))
-  known.set(key, list)
+  const list = cache.get(key) ?? probes.map(({ name, proves }) => ({ name, proves }))
+  cache.set(key, list)
   return list
 }
 
@@ -59,9 +61,12 @@ function probesWithoutSettings(probes: readonly ProbeConfiguration[], known: Map
  * Returns the outlets listed in the file, plus any unlisted outlets that hosts are mapped to. The latter get the
  * default power limit.
  */
-function outletsOf(listed: PowerDeviceConfiguration['outlets'], refs: readonly DeviceRef[]): OutletPolicy[] {
+function buildOutletPolicies(
+  configuredOutlets: PowerDeviceConfiguration['outlets'],
+  refs: readonly DeviceRef[],
+): OutletPolicy[] {
   const outlets = new Map<string, OutletPolicy>(
-    listed.map((outlet) => [outlet.outlet, exactly<OutletPolicy>()(outlet)]),
+    configuredOutlets.map((outlet) => [outlet.outlet, exactly<OutletPolicy>()(outlet)]),
   )
   for (const ref of refs) {
     if (outlets.has(ref.outlet)) continue
@@ -76,11 +81,11 @@ function outletsOf(listed: PowerDeviceConfiguration['outlets'], refs: readonly D
  * Hashes everything that determines which switch powers a host: the device, driver, endpoint and outlet, and whether it
  * is a fallback. The order in the file, credentials, labels and limits do not affect the hash.
  */
-function mappingHash(
+function computeMappingHash(
   levels: readonly (readonly DeviceRef[])[],
   devices: ReadonlyMap<string, PowerDeviceConfiguration>,
 ): string {
-  const described = levels.map((level) =>
+  const serializedLevels = levels.map((level) =>
     level
       .map(({ device, outlet }) => {
         const found = devices.get(device)
@@ -88,5 +93,5 @@ function mappingHash(
       })
       .sort(),
   )
-  return createHash('sha256').update(JSON.stringify(described)).digest('hex').slice(0, 16)
+  return createHash('sha256').update(JSON.stringify(serializedLevels)).digest('hex').slice(0, 16)
 }

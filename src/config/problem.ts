@@ -14,7 +14,7 @@ export type Problem = {
   readonly message: string
   readonly suggestion?: string
   /** The suggested replacement, as lines of YAML. */
-  readonly instead?: readonly string[]
+  readonly replacementLines?: readonly string[]
 }
 
 /** A warning about a configuration that loaded successfully. */
@@ -24,14 +24,16 @@ const MAX_PROBLEMS_SHOWN = 50
 
 /** Formats a problem on one line as `FILE:LINE:COL: path: message (found VALUE)`, followed by any suggestion. */
 export function formatProblem(problem: Problem): string {
-  const place = problem.line === undefined ? '' : `:${problem.line}:${problem.column ?? 1}`
+  const position = problem.line === undefined ? '' : `:${problem.line}:${problem.column ?? 1}`
   const parts = [
-    problem.file === undefined ? '' : `${problem.file}${place}: `,
+    problem.file === undefined ? '' : `${problem.file}${position}: `,
     problem.path === '' ? '' : `${problem.path}: `,
     problem.message,
     problem.value === undefined ? '' : ` (found ${problem.value})`,
     problem.suggestion === undefined ? '' : `; did you mean "${problem.suggestion}"?`,
-    problem.instead === undefined ? '' : `; write ${problem.instead.map((line) => `\`${line}\``).join(' and ')}`,
+    problem.replacementLines === undefined
+      ? ''
+      : `; write ${problem.replacementLines.map((line) => `\`${line}\``).join(' and ')}`,
   ]
   return parts.join('')
 }
@@ -39,17 +41,17 @@ export function formatProblem(problem: Problem): string {
 /** Formats the problems one per line, and truncates a very long list. */
 export function formatProblems(problems: readonly Problem[]): string {
   const lines = problems.slice(0, MAX_PROBLEMS_SHOWN).map(formatProblem)
-  const more = problems.length - MAX_PROBLEMS_SHOWN
-  if (more > 0) lines.push(`... and ${more} more ${more === 1 ? 'problem' : 'problems'}`)
+  const omittedCount = problems.length - MAX_PROBLEMS_SHOWN
+  if (omittedCount > 0) lines.push(`... and ${omittedCount} more ${omittedCount === 1 ? 'problem' : 'problems'}`)
   return lines.join('\n')
 }
 
 /** Sorts the problems by position and removes duplicates. Problems without a position come last. */
 export function sortProblems(problems: readonly Problem[]): Problem[] {
-  const at = (problem: Problem) => [problem.line ?? Number.MAX_SAFE_INTEGER, problem.column ?? 0] as const
+  const sortKey = (problem: Problem) => [problem.line ?? Number.MAX_SAFE_INTEGER, problem.column ?? 0] as const
   const seen = new Set<string>()
   return [...problems]
-    .sort((a, b) => at(a)[0] - at(b)[0] || at(a)[1] - at(b)[1])
+    .sort((a, b) => sortKey(a)[0] - sortKey(b)[0] || sortKey(a)[1] - sortKey(b)[1])
     .filter((problem) => {
       const key = formatProblem(problem)
       if (seen.has(key)) return false

@@ -1,8 +1,8 @@
 import { describe, expect, it } from 'vitest'
 import { loadConfiguration } from './load.ts'
 import { formatProblems } from './problem.ts'
-import { risks } from './risks/risks.ts'
-import { secretsOf } from './secret.ts'
+import { findConfigurationRisks } from './risks/risks.ts'
+import { collectSecrets } from './secret.ts'
 import { TEST_REGISTRIES } from './testing/registries.ts'
 
 const HOST = 'hosts: [{ name: pve1, address: 10.0.0.1, cluster: home, probes: [icmp] }]\n'
@@ -34,7 +34,7 @@ describe('proxmox in the configuration', () => {
       journals: true,
       startMissed: false,
     })
-    expect(secretsOf(cluster)).toHaveLength(1)
+    expect(collectSecrets(cluster)).toHaveLength(1)
     expect(accepted('').proxmox).toEqual([])
     expect(accepted(`${entry('')}\nguests: { startMissed: true }`).proxmox[0]?.startMissed).toBe(true)
   })
@@ -60,7 +60,7 @@ describe('proxmox in the configuration', () => {
   })
 
   it('unverified certificates are a risk, even on a single endpoint', () => {
-    const codes = (text: string) => risks(accepted(text)).map(({ code }) => code)
+    const codes = (text: string) => findConfigurationRisks(accepted(text)).map(({ code }) => code)
     expect(codes(entry(', tls: { verify: false }'))).toContain('tls-unverified')
     expect(codes(entry('').replace('8006/" }', '8006/", tls: { verify: false } }'))).toContain('tls-unverified')
     expect(codes(entry(''))).not.toContain('tls-unverified')

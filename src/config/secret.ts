@@ -1,6 +1,6 @@
 import { readFileSync } from 'node:fs'
 import { formatPath, type Path } from './path.ts'
-import { decodeText } from './saved-text.ts'
+import { decodeText } from './text-encoding.ts'
 
 /**
  * A secret whose value must be requested explicitly. It refers to a file or environment variable, or is part of a
@@ -37,10 +37,11 @@ export class Secret implements Revealable {
     return this.#trimAndValidate(this.#readFile(file), `the file ${file}`, 'is empty')
   }
 
-  #trimAndValidate(text: string, place: string, ifNothing: string): string {
+  #trimAndValidate(text: string, sourceLabel: string, emptyMessage: string): string {
     const value = trimSecret(text, this.form)
-    if (value === '') throw new SecretMissing(`${place} ${ifNothing}`)
-    if (value === PLACEHOLDER) throw new SecretMissing(`${place} still contains ${PLACEHOLDER} instead of the secret`)
+    if (value === '') throw new SecretMissing(`${sourceLabel} ${emptyMessage}`)
+    if (value === PLACEHOLDER)
+      throw new SecretMissing(`${sourceLabel} still contains ${PLACEHOLDER} instead of the secret`)
     return value
   }
 
@@ -106,8 +107,8 @@ const BYTE_ORDER_MARK = '\uFEFF'
  * trailing spaces are stripped from tokens and headers, but kept in passwords.
  */
 function trimSecret(text: string, form: SecretForm): string {
-  const marked = text.startsWith(BYTE_ORDER_MARK) ? text.slice(1) : text
-  const line = marked.replace(/^\s*[\r\n]/, '').replace(/[\r\n]\s*$/, '')
+  const withoutBom = text.startsWith(BYTE_ORDER_MARK) ? text.slice(1) : text
+  const line = withoutBom.replace(/^\s*[\r\n]/, '').replace(/[\r\n]\s*$/, '')
   return form === 'text' ? line : line.trim()
 }
 
@@ -115,52 +116,56 @@ function trimSecret(text: string, form: SecretForm): string {
  * A probable mistake in the value of a secret. `words` describes the mistake for use in a message, and never contains
  * any part of the secret.
  */
-export type SecretProblem = { readonly usable: boolean; readonly words: string; readonly remedy: string }
+export type SecretProblem = { readonly isUsable: boolean; readonly words: string; readonly remedy: string }
 
 const SAVE_AS_UTF8_REMEDY = 'Save it again as one line of UTF-8.'
 
 export function findSecretProblem(secret: string, form: SecretForm): SecretProblem | undefined {
-  const never = (words: string, remedy = SAVE_AS_UTF8_REMEDY): SecretProblem => ({ usable: false, words, remedy })
-  if (secret.includes('\uFFFD')) return never('contains bytes that are not valid UTF-8')
+  const unusableProblem = (words: string, remedy = SAVE_AS_UTF8_REMEDY): SecretProblem => ({
+    isUsable: false,
+    words,
+    remedy,
+  })
+  if (secret.includes('\uFFFD')) return unusableProblem('contains bytes that are not valid UTF-8')
   if (/[\r\n]/.test(secret))
-    return never('has more than one line', 'Remove everything except the secret, which must be on one line.')
+    return unusableProblem('has more than one line', 'Remove everything except the secret, which must be on one line.')
   if (form !== 'text') return findHeaderProblem(secret, form)
   const remedy = 'If that is not intended, correct the file or variable.'
   if (/^\s|\s$/.test(secret)) {
-    const where = /\s$/.test(secret) ? 'ends' : 'begins'
-    return { usable: true, words: `${where} with a space, which is treated as part of the secret`, remedy }
+    const position = /\s$/.test(secret) ? 'ends' : 'begins'
+    return { isUsable: true, words: `${position} with a space, which is treated as part of the secret`, remedy }
   }
   if (/^(["']).+\1$/.test(secret)) {
-    return { usable: true, words: 'is in quotes, which are treated as part of the secret', remedy }
+    return { isUsable: true, words: 'is in quotes, which are treated as part of the secret', remedy }
   }
   if (/\s#\s/.test(secret)) {
     return {
-      usable: true,
+      isUsable: true,
       words: 'ends with what looks like a comment, which is treated as part of the secret',
       remedy,
     }
   }
-  const hidden = /[\p{Cc}\p{Cf}]|(?! )\p{Zs}/u.exec(secret)?.[0]
-  if (hidden === undefined) return undefined
+  const invisibleCharacter = /[\p{Cc}\p{Cf}]|(?! )\p{Zs}/u.exec(secret)?.[0]
+  if (invisibleCharacter === undefined) return undefined
   return {
-    usable: true,
-    words: `contains ${describeCodePoint(hidden)}, which is invisible but is treated as part of the secret`,
+    isUsable: true,
+    words: `contains ${describeCodePoint(invisibleCharacter)}, which is invisible but is treated as part of the secret`,
     remedy,
   }
 }
 
 function findHeaderProblem(secret: string, form: 'header' | 'token'): SecretProblem | undefined {
   // A URL may contain non-ASCII characters, because they are percent-encoded later.
-  const isAddress = /^[a-z][a-z0-9+.-]*:\/\//i.test(secret)
-  const wrong = (isAddress ? /[\p{Cc}\p{Cf}\s]/u : form === 'token' ? /[^\x21-\x7e]/u : /[^\x20-\x7e]/u).exec(
+  const isUrl = /^[a-z][a-z0-9+.-]*:\/\//i.test(secret)
+  const invalidCharacter = (isUrl ? /[\p{Cc}\p{Cf}\s]/u : form === 'token' ? /[^\x21-\x7e]/u : /[^\x20-\x7e]/u).exec(
     secret,
   )?.[0]
-  if (wrong === undefined) return undefined
-  const what = wrong === ' ' ? 'a space' : describeCodePoint(wrong)
-  const where = isAddress ? 'a URL' : form === 'token' ? 'a token' : 'a header'
+  if (invalidCharacter === undefined) return undefined
+  const characterLabel = invalidCharacter === ' ' ? 'a space' : describeCodePoint(invalidCharacter)
+  const usageLabel = isUrl ? 'a URL' : form === 'token' ? 'a token' : 'a header'
   return {
-    usable: false,
-    words: `contains ${what}, which is not allowed in ${where}`,
+    isUsable: false,
+    words: `contains ${characterLabel}, which is not allowed in ${usageLabel}`,
     remedy: 'Copy the secret again from its original source.',
   }
 }
@@ -173,8 +178,8 @@ function describeCodePoint(character: string): string {
 export type SecretAtPath = { readonly path: string; readonly secret: Secret }
 
 /** Returns every secret in `settings`, together with its path. */
-export function secretsOf(settings: unknown, path: Path = []): SecretAtPath[] {
+export function collectSecrets(settings: unknown, path: Path = []): SecretAtPath[] {
   if (settings instanceof Secret) return [{ path: formatPath(path), secret: settings }]
   if (typeof settings !== 'object' || settings === null) return []
-  return Object.entries(settings).flatMap(([key, value]) => secretsOf(value, [...path, key]))
+  return Object.entries(settings).flatMap(([key, value]) => collectSecrets(value, [...path, key]))
 }

@@ -15,20 +15,23 @@ const MAX_FLOW_ITEMS = 4
  */
 export function showConfiguration(
   configuration: Configuration,
-  written: RawConfiguration,
+  rawConfiguration: RawConfiguration,
   registries: Registries,
 ): string {
-  const { data, remarks } = fillDefaults(configuration, written, configurationJsonSchema(registries))
+  const { data, remarks } = fillDefaults(configuration, rawConfiguration, configurationJsonSchema(registries))
   const document = new Document(data, { aliasDuplicateObjects: false })
   const origin = configuration.file === undefined ? 'the environment' : configuration.file
   document.commentBefore = ` The effective configuration, loaded from ${origin}.`
-  const remarked = remarks.map(({ path, remark }) => ({ node: document.getIn(path, true) as Node | undefined, remark }))
-  for (const { node, remark } of remarked) if (isScalar(node)) node.comment = ` ${remark}`
+  const annotatedNodes = remarks.map(({ path, annotation }) => ({
+    node: document.getIn(path, true) as Node | undefined,
+    annotation,
+  }))
+  for (const { node, annotation } of annotatedNodes) if (isScalar(node)) node.comment = ` ${annotation}`
   visit(document, { Collection: (_key, node) => useFlowStyleIfShort(node) })
-  for (const { node, remark } of remarked) {
+  for (const { node, annotation } of annotatedNodes) {
     if (!isCollection(node)) continue
-    if (node.flow === true) node.comment = ` ${remark}`
-    else node.commentBefore = ` ${remark}`
+    if (node.flow === true) node.comment = ` ${annotation}`
+    else node.commentBefore = ` ${annotation}`
   }
   return document.toString({ lineWidth: 0, flowCollectionPadding: true })
 }
@@ -53,39 +56,44 @@ export type DataWithDefaults = {
   /** The data as it would appear in a file, with durations as strings and secrets as references. */
   readonly data: Record<string, unknown>
   /** The origin of each value that did not come from the file. */
-  readonly remarks: readonly { readonly path: Path; readonly remark: string }[]
+  readonly remarks: readonly { readonly path: Path; readonly annotation: string }[]
 }
 
 /** Fills in all defaults, so that the data describes the whole effective configuration. */
-function fillDefaults(configuration: Configuration, written: RawConfiguration, schema: JsonSchema): DataWithDefaults {
-  const remarks: { path: Path; remark: string }[] = []
-  const walk = (value: unknown, described: JsonSchema, path: Path): unknown => {
-    const variable = written.origins.variableAtExactPath(path)
-    if (variable !== undefined) remarks.push({ path, remark: `from ${variable}` })
-    const items = described.items
+function fillDefaults(
+  configuration: Configuration,
+  rawConfiguration: RawConfiguration,
+  schema: JsonSchema,
+): DataWithDefaults {
+  const remarks: { path: Path; annotation: string }[] = []
+  const walk = (value: unknown, valueSchema: JsonSchema, path: Path): unknown => {
+    const variable = rawConfiguration.origins.variableAtExactPath(path)
+    if (variable !== undefined) remarks.push({ path, annotation: `from ${variable}` })
+    const items = valueSchema.items
     if (Array.isArray(value)) return value.map((item, index) => (items ? walk(item, items, [...path, index]) : item))
     if (!isRecord(value)) return value
-    const fitting = matchingAlternatives(described, value)
-    const properties = fitting.length === 1 ? (fitting[0]?.properties ?? {}) : {}
-    const full: Record<string, unknown> = {}
+    const alternatives = matchingAlternatives(valueSchema, value)
+    const properties = alternatives.length === 1 ? (alternatives[0]?.properties ?? {}) : {}
+    const result: Record<string, unknown> = {}
     for (const key of keysInOrder(value, properties, path)) {
-      const known = Object.hasOwn(properties, key) ? properties[key] : undefined
-      const at = [...path, key]
-      if (Object.hasOwn(value, key)) full[key] = known === undefined ? value[key] : walk(value[key], known, at)
-      else if (known !== undefined && !hasEmptyDefault(known)) {
-        const value = byDefault(known, at)
+      const propertySchema = Object.hasOwn(properties, key) ? properties[key] : undefined
+      const childPath = [...path, key]
+      if (Object.hasOwn(value, key))
+        result[key] = propertySchema === undefined ? value[key] : walk(value[key], propertySchema, childPath)
+      else if (propertySchema !== undefined && !hasEmptyDefault(propertySchema)) {
+        const value = resolveDefault(propertySchema, childPath)
         // A section that contains only empty lists is omitted.
-        if (!isRecord(value) || Object.keys(value).length > 0) full[key] = value
+        if (!isRecord(value) || Object.keys(value).length > 0) result[key] = value
       }
     }
-    return full
+    return result
   }
-  const byDefault = (described: JsonSchema, path: Path): unknown => {
-    if (isRecord(described.default)) return walk(described.default, described, path)
-    remarks.push({ path, remark: 'default' })
-    return described.default
+  const resolveDefault = (valueSchema: JsonSchema, path: Path): unknown => {
+    if (isRecord(valueSchema.default)) return walk(valueSchema.default, valueSchema, path)
+    remarks.push({ path, annotation: 'default' })
+    return valueSchema.default
   }
-  const data = walk(written.data, schema, []) as Record<string, unknown>
+  const data = walk(rawConfiguration.data, schema, []) as Record<string, unknown>
   addComputedDefaults(data, configuration, remarks)
   return { data, remarks }
 }
@@ -95,9 +103,15 @@ function fillDefaults(configuration: Configuration, written: RawConfiguration, s
  * the keys that have default values.
  */
 function keysInOrder(value: Record<string, unknown>, properties: Record<string, JsonSchema>, path: Path): string[] {
-  const written = Object.keys(value)
-  const known = Object.keys(properties)
-  return [...new Set(path.some((step) => typeof step === 'number') ? [...written, ...known] : [...known, ...written])]
+  const explicitKeys = Object.keys(value)
+  const schemaKeys = Object.keys(properties)
+  return [
+    ...new Set(
+      path.some((segment) => typeof segment === 'number')
+        ? [...explicitKeys, ...schemaKeys]
+        : [...schemaKeys, ...explicitKeys],
+    ),
+  ]
 }
 
 /** Reports whether a key's default is missing or empty. A section that has its own keys is never considered empty. */
@@ -111,15 +125,15 @@ function hasEmptyDefault(schema: JsonSchema): boolean {
 function addComputedDefaults(
   data: Record<string, unknown>,
   { recovery, stateDirectory, pair, http }: Configuration,
-  remarks: { path: Path; remark: string }[],
+  remarks: { path: Path; annotation: string }[],
 ): void {
   const section = data.recovery as Record<string, unknown>
-  const computed = { bootGrace: recovery.bootGraceMs, startupGrace: recovery.startupGraceMs }
-  for (const [key, ms] of Object.entries(computed)) {
+  const computedDefaults = { bootGrace: recovery.bootGraceMs, startupGrace: recovery.startupGraceMs }
+  for (const [key, ms] of Object.entries(computedDefaults)) {
     if (section[key] !== undefined) continue
     section[key] = formatDuration(ms)
-    const remark = key === 'bootGrace' ? 'default: offHold' : 'default: interval times failureThreshold'
-    remarks.push({ path: ['recovery', key], remark })
+    const annotation = key === 'bootGrace' ? 'default: offHold' : 'default: interval times failureThreshold'
+    remarks.push({ path: ['recovery', key], annotation })
   }
   // Paths are made absolute, because the output may be saved in a different directory than the original file.
   data.stateDirectory = stateDirectory

@@ -1,10 +1,10 @@
 import { expect, it } from 'vitest'
-import { thresholds } from './schema/thresholds.ts'
-import { checkSettingsOf } from './thresholds.ts'
+import { thresholdsSchema } from './schema/thresholds.ts'
+import { toCheckSettings } from './thresholds.ts'
 
 it('thresholds get their defaults, and overrides keep their selectors apart from their values', () => {
   const given = { clockSkew: '10s', overrides: [{ node: 'pve1', storage: 'local', storageFull: 95 }] }
-  expect(checkSettingsOf(thresholds.parse(given))).toMatchObject({
+  expect(toCheckSettings(thresholdsSchema.parse(given))).toMatchObject({
     thresholds: { clockSkew: 10_000, storageFull: 90 },
     overrides: [{ node: 'pve1', storage: 'local', thresholds: { storageFull: 95 } }],
   })
@@ -19,5 +19,5 @@ it.each([
     '`storageFull` cannot be overridden per guest, only per cluster, storage or node',
   ],
 ])('the thresholds %j are refused with the reason', (given, message) => {
-  expect(thresholds.safeParse(given).error?.issues.map((issue) => issue.message)).toEqual([message])
+  expect(thresholdsSchema.safeParse(given).error?.issues.map((issue) => issue.message)).toEqual([message])
 })

@@ -1,7 +1,7 @@
 import { expect, test } from 'vitest'
 import { configurationSchema } from './schema/configuration.ts'
 import { TEST_REGISTRIES } from './testing/registries.ts'
-import { resolveUpdates, updatesFindings } from './updates.ts'
+import { auditUpdateSettings, resolveUpdates } from './updates.ts'
 
 const schema = configurationSchema(TEST_REGISTRIES)
 const CLUSTER = {
@@ -22,7 +22,7 @@ test('updates are off by default, and when enabled do not start, stop guests or 
   expect(resolveUpdates(parse(undefined))).toBeUndefined()
   const careful = { hosts: ['pve1'], automatic: false, unmovableGuests: 'refuse', onHungReboot: 'alert' }
   expect(resolveUpdates(parse({}))).toMatchObject(careful)
-  expect(updatesFindings(parse({}))).toEqual([])
+  expect(auditUpdateSettings(parse({}))).toEqual([])
 })
 
 test.each([
@@ -32,10 +32,10 @@ test.each([
   [{ canary: { host: 'nas' } }, /nas/],
   [{ automatic: true }, /add `windows`/],
 ])('updates with %j are refused', (updates, message) => {
-  expect(updatesFindings(parse(updates))).toMatchObject([{ message: expect.stringMatching(message) }])
+  expect(auditUpdateSettings(parse(updates))).toMatchObject([{ message: expect.stringMatching(message) }])
 })
 
 test('updates without SSH, or with a bad window, are refused', () => {
-  expect(updatesFindings(parse({}, {}))[0]?.message).toMatch(/add `ssh`/)
+  expect(auditUpdateSettings(parse({}, {}))[0]?.message).toMatch(/add `ssh`/)
   expect(() => parse({ windows: ['at night'] })).toThrow(/a time window such as/)
 })

@@ -15,17 +15,17 @@ function hostsWithSsh({ hosts, proxmox }: ParsedFile): readonly string[] {
 }
 
 /** Finds hosts that cannot be updated and settings that can never take effect. */
-export function updatesFindings(parsed: ParsedFile): ConfigFinding[] {
+export function auditUpdateSettings(parsed: ParsedFile): ConfigFinding[] {
   const policy = resolveUpdates(parsed)
   if (policy === undefined) return []
   const { hosts, canary, automatic, windows } = policy
-  const known = parsed.hosts.map(({ name }) => name)
-  const reachable = hostsWithSsh(parsed)
+  const hostNames = parsed.hosts.map(({ name }) => name)
+  const sshHosts = hostsWithSsh(parsed)
   const findings = (parsed.updates?.hosts ?? []).flatMap((host, index): ConfigFinding[] => {
     const path = ['updates', 'hosts', index]
-    if (!known.includes(host)) return [{ path, ...describeUnknownName('host', host, known, 'hosts') }]
+    if (!hostNames.includes(host)) return [{ path, ...describeUnknownName('host', host, hostNames, 'hosts') }]
     if (hosts.indexOf(host) < index) return [{ path, message: `${host} is listed twice` }]
-    return reachable.includes(host)
+    return sshHosts.includes(host)
       ? []
       : [{ path, message: `${host} is updated over SSH; add \`ssh\` to its cluster under \`proxmox\`` }]
   })

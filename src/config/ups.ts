@@ -22,31 +22,31 @@ export function resolveUps(parsed: ParsedFile) {
 }
 
 /** Returns the default stages, which shut down the secondary hosts after 5 minutes and the primary hosts after 15. */
-function defaultStages(fed: ParsedFile['ups']['hosts'], primary: readonly string[]) {
-  const names = fed.map(({ host }) => host)
-  const last = primary.length > 0 ? primary : names.slice(0, 1)
-  const secondaries = names.filter((name) => !last.includes(name))
+function defaultStages(poweredHosts: ParsedFile['ups']['hosts'], primary: readonly string[]) {
+  const names = poweredHosts.map(({ host }) => host)
+  const primaries = primary.length > 0 ? primary : names.slice(0, 1)
+  const secondaries = names.filter((name) => !primaries.includes(name))
   return [
     { name: 'secondaries', after: '5m', hosts: secondaries },
-    { name: 'last', after: '15m', hosts: last },
+    { name: 'last', after: '15m', hosts: primaries },
   ]
     .filter(({ hosts }) => hosts.length > 0)
-    .map((written) => stageSchema.parse(written))
+    .map((stage) => stageSchema.parse(stage))
 }
 
 /** Derives the default shutdown and start methods from what the host has: an API, SSH or an outlet. */
 function resolvePoweredHost(parsed: ParsedFile, entry: ParsedFile['ups']['hosts'][number]) {
   const host = parsed.hosts.find(({ name }) => name === entry.host)
   const proxmox = parsed.proxmox.find(({ cluster }) => cluster === host?.cluster)
-  const ways = [
+  const shutdownMethods = [
     ...(proxmox === undefined ? [] : (['api'] as const)),
     ...(proxmox?.ssh === undefined ? [] : (['ssh'] as const)),
   ]
   const canWake = proxmox !== undefined || entry.mac !== undefined
-  const starts = [
+  const startMethods = [
     'firmware' as const,
     ...(canWake ? (['wake'] as const) : []),
     ...((host?.power.length ?? 0) > 0 ? (['outlet'] as const) : []),
   ]
-  return { ...entry, shutdownBy: entry.shutdownBy ?? ways, startBy: entry.startBy ?? starts }
+  return { ...entry, shutdownBy: entry.shutdownBy ?? shutdownMethods, startBy: entry.startBy ?? startMethods }
 }

@@ -30,28 +30,28 @@ export function formatDuration(ms: number): string {
 }
 
 /** The error message for an invalid duration. */
-export const DURATION_EXPECTED = 'expected a duration such as 30s, 10m or 1h30m'
+export const INVALID_DURATION_MESSAGE = 'expected a duration such as 30s, 10m or 1h30m'
 
 const TEN_YEARS_MS = 3650 * 86_400_000
 
 /** The schema of a duration such as `30s`, `10m` or `1h30m`. The parsed value is in milliseconds. */
 export const duration = (minMs = 0, maxMs = TEN_YEARS_MS) =>
   z
-    .string({ error: DURATION_EXPECTED })
-    .regex(DURATION_PATTERN, DURATION_EXPECTED)
+    .string({ error: INVALID_DURATION_MESSAGE })
+    .regex(DURATION_PATTERN, INVALID_DURATION_MESSAGE)
     .transform((text) => parseDuration(text) as number)
     .refine((ms) => ms >= minMs, `expected at least ${formatDuration(minMs)}`)
     .refine((ms) => ms <= maxMs, `expected at most ${formatDuration(maxMs)}`)
 
 /** The error message for a secret that was given inline. The value itself is never shown. */
-export const SECRET_EXPECTED = 'secrets cannot be written inline; use { env: NAME } or { file: PATH }'
+export const INLINE_SECRET_MESSAGE = 'secrets cannot be written inline; use { env: NAME } or { file: PATH }'
 
 /**
  * Matches the environment variable names that containers accept. Any other text is probably the secret itself, entered
  * by mistake.
  */
 const VARIABLE_NAME_PATTERN = /^[A-Za-z_.-][\w.-]*$/
-export const VARIABLE_EXPECTED = 'expected the name of an environment variable, not the secret itself'
+export const INVALID_VARIABLE_MESSAGE = 'expected the name of an environment variable, not the secret itself'
 
 /**
  * The schema of a secret, which is `{ env: NAME }` or `{ file: PATH }` and never the value itself. `form` determines
@@ -61,22 +61,22 @@ export const secret = (form: SecretForm = 'text') =>
   z
     .union(
       [
-        z.strictObject({ env: z.string().regex(VARIABLE_NAME_PATTERN, VARIABLE_EXPECTED) }),
+        z.strictObject({ env: z.string().regex(VARIABLE_NAME_PATTERN, INVALID_VARIABLE_MESSAGE) }),
         z.strictObject({ file: z.string().min(1) }),
       ],
       {
-        error: SECRET_EXPECTED,
+        error: INLINE_SECRET_MESSAGE,
       },
     )
     .transform((source) => new Secret(source, form))
 
-const TIME_EXPECTED = 'expected a time of day such as "22:00"'
+const INVALID_TIME_MESSAGE = 'expected a time of day such as "22:00"'
 
 /** The schema of a time of day such as `"22:00"`. The parsed value is in minutes since midnight. */
 export const timeOfDay = () =>
   z
-    .string({ error: TIME_EXPECTED })
-    .regex(/^(?:[01]?\d|2[0-3]):[0-5]\d$/, TIME_EXPECTED)
+    .string({ error: INVALID_TIME_MESSAGE })
+    .regex(/^(?:[01]?\d|2[0-3]):[0-5]\d$/, INVALID_TIME_MESSAGE)
     .transform((text) => {
       const [hours = 0, minutes = 0] = text.split(':').map(Number)
       return hours * 60 + minutes
@@ -99,8 +99,8 @@ export const macAddress = () =>
 export const port = () => z.int().min(1).max(65_535)
 
 /** The start of the error message for an invalid address. */
-export const ADDRESS_EXPECTED_PREFIX = 'expected a hostname or IP address'
-const ADDRESS_EXPECTED = `${ADDRESS_EXPECTED_PREFIX}, without a scheme or port`
+export const INVALID_ADDRESS_PREFIX = 'expected a hostname or IP address'
+const INVALID_ADDRESS_MESSAGE = `${INVALID_ADDRESS_PREFIX}, without a scheme or port`
 const HOST_NAME_PATTERN = /^(?=.{1,253}$)[A-Za-z0-9](?:[A-Za-z0-9_-]{0,62})(?:\.[A-Za-z0-9_-]{1,63})*\.?$/
 
 /** Reports whether `text` is an IP address or a host name. A mistyped address such as `192.168.1.300` is neither. */
@@ -114,22 +114,22 @@ const PLACEHOLDER_MESSAGE = `${ADDRESS_PLACEHOLDER} is a placeholder; replace it
 
 export const networkAddress = () =>
   z
-    .string({ error: ADDRESS_EXPECTED })
+    .string({ error: INVALID_ADDRESS_MESSAGE })
     .refine((text) => text !== ADDRESS_PLACEHOLDER, { error: PLACEHOLDER_MESSAGE, abort: true })
-    .refine(isNetworkAddress, ADDRESS_EXPECTED)
+    .refine(isNetworkAddress, INVALID_ADDRESS_MESSAGE)
 
 /**
  * Reports whether a name is safe as an object key. Names such as `constructor` are not, because they exist on every
  * JavaScript object.
  */
-export function isUsableKey(name: string): boolean {
+export function isSafeObjectKey(name: string): boolean {
   return !(name in Object.prototype)
 }
 
 export const RESERVED_NAME_MESSAGE = 'this name is reserved; choose another'
 
 /** The error message for a name with invalid characters. */
-export const NAME_EXPECTED =
+export const INVALID_NAME_MESSAGE =
   'expected a name that starts with a letter or digit and contains only letters (a to z), digits, dots, dashes and underscores'
 
 /**
@@ -139,5 +139,5 @@ export const NAME_EXPECTED =
 export const entryName = () =>
   z
     .string({ error: 'expected a name' })
-    .regex(/^[A-Za-z0-9][A-Za-z0-9._-]{0,62}$/, NAME_EXPECTED)
-    .refine(isUsableKey, RESERVED_NAME_MESSAGE)
+    .regex(/^[A-Za-z0-9][A-Za-z0-9._-]{0,62}$/, INVALID_NAME_MESSAGE)
+    .refine(isSafeObjectKey, RESERVED_NAME_MESSAGE)

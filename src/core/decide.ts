@@ -1,20 +1,25 @@
-import { updateBuiltInAlerts } from './alerts/own/announce.ts'
-import { discardEvidenceAfterStall, freshEvidence, observeRound, recordExtraProbeResults } from './evidence/observe.ts'
+import { updateBuiltInAlerts } from './alerts/own/update-alerts.ts'
+import {
+  discardEvidenceAfterStall,
+  filterFreshEvidence,
+  observeRound,
+  recordExtraProbeResults,
+} from './evidence/observe.ts'
+import { formatCount } from './format.ts'
 import { advanceOperations } from './operations/advance.ts'
 import { applyProbesToOperations } from './operations/mapping.ts'
 import { handleCommandResult } from './operations/results.ts'
-import { handleOperatorRequest } from './orders/take-order.ts'
-import { count } from './phrase.ts'
+import { handleOperatorRequest } from './orders/handle-order.ts'
 import { arbitratePowerRequests } from './power/arbiter.ts'
 import { reportOutletConflicts } from './power/outlet-conflicts.ts'
 import { observeDevice, observeDeviceFailure } from './power/outlets.ts'
 import { expireRequests } from './power/requests.ts'
-import { recover } from './recovery/recover.ts'
+import { recoverHosts } from './recovery/recover.ts'
 import { handleLateBreadcrumbs, prepareToStop, resumeAfterRestart } from './restart.ts'
 import { Draft } from './state/draft.ts'
-import { feedsOf, metaOf, roundOf } from './state/initial.ts'
+import { getClusterFeeds, getMeta, getRoundState } from './state/initial.ts'
 import type { ClusterFeeds, Decision, Input, State } from './state/types.ts'
-import type { At } from './time.ts'
+import type { Instant } from './time.ts'
 import { recordUpsReadings } from './ups/battery/units.ts'
 import { withLastRunning } from './ups/guests/progress.ts'
 import { stepPowerFailurePlan } from './ups/step.ts'
@@ -26,20 +31,20 @@ export type DecisionStep = (draft: Draft, input: Input) => void
  * Computes the state changes, the events and the effects to run after the commit. It is synchronous and deterministic.
  * The steps run in a fixed order, and each sees the changes of the earlier ones.
  */
-export function decide(state: State, input: Input, now: At, stepUpdates?: DecisionStep): Decision {
+export function decide(state: State, input: Input, now: Instant, stepUpdates?: DecisionStep): Decision {
   const draft = new Draft(state, now)
   if (input.kind !== 'started') discardEvidenceAfterStall(draft)
   observe(draft, input)
-  if (!roundOf(draft.state).stopping) stepPowerFailurePlan(draft, input)
+  if (!getRoundState(draft.state).stopping) stepPowerFailurePlan(draft, input)
   stepUpdates?.(draft, input)
   expireRequests(draft)
-  if (!roundOf(draft.state).stopping) {
-    recover(draft)
+  if (!getRoundState(draft.state).stopping) {
+    recoverHosts(draft)
     arbitratePowerRequests(draft)
   }
   advanceOperations(draft, state.operations)
   updateBuiltInAlerts(draft, state, input)
-  return draft.decision()
+  return draft.toDecision()
 }
 
 /** Records an input in the state. An instance that is not the leader runs only this step. */
@@ -52,12 +57,12 @@ export function observe(draft: Draft, input: Input): void {
     case 'configured':
       return applyNewConfiguration(draft, input.moved ?? [])
     case 'round': {
-      const answers = Map.groupBy(freshEvidence(draft, input.evidence), ({ host }) => host)
-      observeRound(draft, input.round, answers)
-      return applyProbesToOperations(draft, answers)
+      const evidenceByHost = Map.groupBy(filterFreshEvidence(draft, input.evidence), ({ host }) => host)
+      observeRound(draft, input.round, evidenceByHost)
+      return applyProbesToOperations(draft, evidenceByHost)
     }
     case 'probed': {
-      const byHost = Map.groupBy(freshEvidence(draft, input.evidence), ({ host }) => host)
+      const byHost = Map.groupBy(filterFreshEvidence(draft, input.evidence), ({ host }) => host)
       recordExtraProbeResults(draft, byHost)
       return applyProbesToOperations(draft, byHost)
     }
@@ -66,14 +71,14 @@ export function observe(draft: Draft, input: Input): void {
     case 'device-failed':
       return observeDeviceFailure(draft, input.device, input.code, input.sentence)
     case 'devices-looked-at':
-      for (const look of input.looks) observe(draft, look)
+      for (const pollResult of input.devicePolls) observe(draft, pollResult)
       return
     case 'command-result':
       return handleCommandResult(draft, input.command, input.result)
     case 'operator':
       return handleOperatorRequest(draft, input.order)
     case 'fed':
-      return recordFeeds(draft, input.feeds)
+      return recordClusterViews(draft, input.feeds)
     case 'ups-read':
       return recordUpsReadings(draft, input.readings)
     case 'power-site':
@@ -82,7 +87,7 @@ export function observe(draft: Draft, input: Input): void {
       for (const { collection, key, value } of input.changes) draft.put(collection, key, value)
       return
     case 'store':
-      return observeStore(draft, input.ok, input.sentence)
+      return recordStoreHealth(draft, input.ok, input.sentence)
     case 'noted':
       return draft.report(input.code, input.sentence, {
         host: input.host,
@@ -108,36 +113,36 @@ export function observe(draft: Draft, input: Input): void {
  * Stores the latest cluster views. The cluster size is persisted, because after a restart a dead single node cannot
  * report that it has no peers.
  */
-function recordFeeds(draft: Draft, feeds: ClusterFeeds): void {
-  const before = feedsOf(draft.state).peers
-  const dated = Object.entries(feeds.peers).map(([cluster, view]) => {
+function recordClusterViews(draft: Draft, feeds: ClusterFeeds): void {
+  const before = getClusterFeeds(draft.state).peers
+  const peerEntries = Object.entries(feeds.peers).map(([cluster, view]) => {
     if (view.storageTrouble === undefined) return [cluster, view]
     return [cluster, { ...view, storageTroubleSince: before[cluster]?.storageTroubleSince ?? draft.now }]
   })
-  draft.put('feeds', 'feeds', { ...feeds, peers: Object.fromEntries(dated), key: 'feeds' })
-  const { clusterSizes = {} } = metaOf(draft.state)
+  draft.put('feeds', 'feeds', { ...feeds, peers: Object.fromEntries(peerEntries), key: 'feeds' })
+  const { clusterSizes = {} } = getMeta(draft.state)
   const sizes = Object.entries(feeds.peers).flatMap(([cluster, { size }]) =>
     size === undefined ? [] : [[cluster, size]],
   )
   if (sizes.some(([cluster = '', size]) => clusterSizes[cluster] !== size)) {
-    draft.putMeta({ clusterSizes: { ...clusterSizes, ...Object.fromEntries(sizes) } })
+    draft.updateMeta({ clusterSizes: { ...clusterSizes, ...Object.fromEntries(sizes) } })
   }
 }
 
 /** Discards the observations of removed or readdressed hosts after the engine has put a new policy into the state. */
-function applyNewConfiguration(draft: Draft, moved: readonly string[]): void {
+function applyNewConfiguration(draft: Draft, readdressedHostNames: readonly string[]): void {
   const names = new Set(draft.state.policy.hosts.map(({ name }) => name))
   for (const host of Object.keys(draft.state.hostsNow)) if (!names.has(host)) draft.put('hostsNow', host, undefined)
-  for (const host of moved) draft.put('hostsNow', host, undefined)
+  for (const host of readdressedHostNames) draft.put('hostsNow', host, undefined)
   draft.report(
     'configuration-loaded',
-    `The configuration was loaded with ${count(names.size, 'host')} in ${draft.state.policy.mode} mode.`,
+    `The configuration was loaded with ${formatCount(names.size, 'host')} in ${draft.state.policy.mode} mode.`,
   )
   reportOutletConflicts(draft)
 }
 
-function observeStore(draft: Draft, ok: boolean, sentence: string): void {
-  if (roundOf(draft.state).storeOk === ok) return
-  draft.putRound({ storeOk: ok })
-  draft.report(ok ? 'store-recovered' : 'store-unavailable', sentence)
+function recordStoreHealth(draft: Draft, ok: boolean, message: string): void {
+  if (getRoundState(draft.state).storeOk === ok) return
+  draft.updateProbeRound({ storeOk: ok })
+  draft.report(ok ? 'store-recovered' : 'store-unavailable', message)
 }

@@ -2,9 +2,9 @@
  * Returns the known name that equals `given`, or else the only one that matches it case-insensitively. Returns
  * undefined if none or several match.
  */
-export function findName(known: Iterable<string>, given: string): string | undefined {
-  const names = new Set(known)
-  if (names.has(given)) return given
-  const alike = [...names].filter((name) => name.toLowerCase() === given.toLowerCase())
-  return alike.length === 1 ? alike[0] : undefined
+export function findName(knownNames: Iterable<string>, query: string): string | undefined {
+  const names = new Set(knownNames)
+  if (names.has(query)) return query
+  const matches = [...names].filter((name) => name.toLowerCase() === query.toLowerCase())
+  return matches.length === 1 ? matches[0] : undefined
 }

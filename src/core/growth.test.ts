@@ -3,8 +3,8 @@ import { POLICY } from '../../test/faces/situation.ts'
 import { DEFAULT_HOST } from '../config/testing/defaults.ts'
 import { decide } from './decide.ts'
 import { previewNextDecision } from './plan/plan.ts'
-import { SITUATION_FORMAT, SITUATION_VERSION } from './plan/situation.ts'
-import { apply } from './state/apply.ts'
+import { SNAPSHOT_FORMAT_NAME, SNAPSHOT_FORMAT_VERSION } from './plan/snapshot.ts'
+import { applyChanges } from './state/apply.ts'
 import type { Evidence } from './state/features/evidence.ts'
 import { EMPTY_SNAPSHOT, initialState } from './state/initial.ts'
 import type { DevicePolicy, HostPolicy, Policy } from './state/policy.ts'
@@ -87,10 +87,10 @@ class Site {
   }
 
   take(input: Input): void {
-    this.state = apply(this.state, decide(this.state, input, at(this.nowMs)).changes)
+    this.state = applyChanges(this.state, decide(this.state, input, at(this.nowMs)).changes)
   }
 
-  look(): void {
+  inspect(): void {
     for (const { name, outlets } of this.policy.devices) {
       const readings = Object.fromEntries(outlets.map(({ outlet }) => [outlet, { state: 'on' as const, at: at(0) }]))
       this.take({ kind: 'device-read', device: name, identity: { deviceId: name, model: 'M' }, readings })
@@ -115,13 +115,13 @@ test.each<[string, (site: Site) => number]>([
     'is planned for offline',
     ({ counter, state, nowMs }) =>
       counter.during(() => {
-        previewNextDecision({ format: SITUATION_FORMAT, version: SITUATION_VERSION, at: at(nowMs), state })
+        previewNextDecision({ format: SNAPSHOT_FORMAT_NAME, version: SNAPSHOT_FORMAT_VERSION, at: at(nowMs), state })
       }),
   ],
 ])('a site whose hosts are all dead %s with linear rather than quadratic work', (_, work) => {
   const workOf = (count: number) => {
     const site = new Site(count)
-    site.look()
+    site.inspect()
     site.stopResponding()
     return work(site)
   }

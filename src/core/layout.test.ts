@@ -1,5 +1,5 @@
 import { describe, expect, it } from 'vitest'
-import { clip, truncateLines, widthOf, wrap, wrapLines } from './layout.ts'
+import { displayWidth, truncateLines, truncateToWidth, wrap, wrapLines } from './layout.ts'
 
 describe('terminal layout', () => {
   it('a long line is wrapped between words, and its continuation is indented', () => {
@@ -14,14 +14,14 @@ describe('terminal layout', () => {
   })
 
   it('colour codes have no width, and emoji are two columns wide', () => {
-    expect(widthOf('\u001b[31mred\u001b[0m')).toBe(3)
-    expect(widthOf('🔥 中')).toBe(5)
-    expect(clip('\u001b[36moff, on in 7m0s\u001b[0m', 3)).toBe('\u001b[36moff\u001b[0m')
+    expect(displayWidth('\u001b[31mred\u001b[0m')).toBe(3)
+    expect(displayWidth('🔥 中')).toBe(5)
+    expect(truncateToWidth('\u001b[36moff, on in 7m0s\u001b[0m', 3)).toBe('\u001b[36moff\u001b[0m')
   })
 
   it('text is not wrapped if the terminal has no width limit', () => {
     const long = 'word '.repeat(100)
-    expect([wrapLines(long, 0), clip(long, 0), truncateLines(long, 0)]).toEqual([long, long, long])
+    expect([wrapLines(long, 0), truncateToWidth(long, 0), truncateLines(long, 0)]).toEqual([long, long, long])
   })
 
   it('text with too many lines is truncated with a note', () => {

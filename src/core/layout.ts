@@ -6,13 +6,13 @@ const DOUBLE_WIDTH =
   /[\p{Emoji_Presentation}\u1100-\u115f\u2e80-\ua4cf\uac00-\ud7a3\uf900-\ufaff\ufe30-\ufe6f\uff00-\uff60]/u
 
 /** Matches the space between a number and its unit, where a line must not break. */
-const BEFORE_UNIT = /(?<=\d) (?=(?:%|m?s|min|h|d|W|[KMGTP]?i?B(?:\/s)?)(?![\w/]))/g
+const SPACE_BEFORE_UNIT = /(?<=\d) (?=(?:%|m?s|min|h|d|W|[KMGTP]?i?B(?:\/s)?)(?![\w/]))/g
 const NO_BREAK_SPACE = '\u00a0'
 
 /**
  * Returns the width of a text in terminal columns. Colour codes take none; emoji and East Asian characters take two.
  */
-export function widthOf(text: string): number {
+export function displayWidth(text: string): number {
   let width = 0
   for (const character of text.replaceAll(ANSI_STYLES, '').replaceAll(ZERO_WIDTH, '')) {
     width += DOUBLE_WIDTH.test(character) ? 2 : 1
@@ -25,13 +25,16 @@ export function widthOf(text: string): number {
  * split, so URLs and commands stay intact.
  */
 export function wrap(text: string, columns: number, indent: string): string {
-  if (columns === 0 || widthOf(text) <= columns) return text
-  const lead = /^ */.exec(text)?.[0] ?? ''
-  const [first = '', ...words] = text.slice(lead.length).replaceAll(BEFORE_UNIT, NO_BREAK_SPACE).split(' ')
+  if (columns === 0 || displayWidth(text) <= columns) return text
+  const leadingSpaces = /^ */.exec(text)?.[0] ?? ''
+  const [first = '', ...words] = text
+    .slice(leadingSpaces.length)
+    .replaceAll(SPACE_BEFORE_UNIT, NO_BREAK_SPACE)
+    .split(' ')
   const lines: string[] = []
-  let line = lead + first
+  let line = leadingSpaces + first
   for (const word of words) {
-    if (word !== '' && widthOf(line) + 1 + widthOf(word) > columns) {
+    if (word !== '' && displayWidth(line) + 1 + displayWidth(word) > columns) {
       lines.push(line.trimEnd())
       line = indent + word
     } else {
@@ -54,22 +57,22 @@ export function wrapLines(text: string, columns: number): string {
 export function truncateLines(text: string, rows: number): string {
   const lines = text.split('\n')
   if (rows <= 0 || lines.length <= rows) return text
-  const shown = lines.slice(0, Math.max(1, rows - 1))
-  return [...shown, `... ${lines.length - shown.length} more lines`].join('\n')
+  const visibleLines = lines.slice(0, Math.max(1, rows - 1))
+  return [...visibleLines, `... ${lines.length - visibleLines.length} more lines`].join('\n')
 }
 
 /** Truncates a line to `columns`, keeping its colour codes. */
-export function clip(line: string, columns: number): string {
-  if (columns === 0 || widthOf(line) <= columns) return line
+export function truncateToWidth(line: string, columns: number): string {
+  if (columns === 0 || displayWidth(line) <= columns) return line
   let width = 0
   const pieces = line.split(/(\p{Cc}\[[\d;]+m)/u).map((piece, index) => {
     // The pieces at odd indexes are colour codes.
     if (index % 2 === 1) return piece
-    const shown = [...piece].filter((character) => {
-      width += widthOf(character)
+    const visibleCharacters = [...piece].filter((character) => {
+      width += displayWidth(character)
       return width <= columns
     })
-    return shown.join('')
+    return visibleCharacters.join('')
   })
   return pieces.join('')
 }

@@ -1,7 +1,7 @@
 import { expect, test } from 'vitest'
 import { POLICY } from '../../test/faces/situation.ts'
 import { decide } from './decide.ts'
-import { apply } from './state/apply.ts'
+import { applyChanges } from './state/apply.ts'
 import { EMPTY_SNAPSHOT, initialState } from './state/initial.ts'
 import type { Policy } from './state/policy.ts'
 import type { FoundBreadcrumb, Input, State } from './state/types.ts'
@@ -29,10 +29,10 @@ const breadcrumb = (part: Partial<FoundBreadcrumb>): FoundBreadcrumb => ({
 })
 
 const step = (state: State, input: Input, monoMs: number): State =>
-  apply(state, decide(state, input, at(monoMs)).changes)
+  applyChanges(state, decide(state, input, at(monoMs)).changes)
 
 function started(...breadcrumbs: readonly FoundBreadcrumb[]): State {
-  const input: Input = { kind: 'started', breadcrumbs, storeLost: 'The state was lost.' }
+  const input: Input = { kind: 'started', breadcrumbs, stateLossReason: 'The state was lost.' }
   return step(initialState(EMPTY_SNAPSHOT, HOSTLESS, at(0)), input, 0)
 }
 

@@ -1,6 +1,6 @@
 import { expect, test } from 'vitest'
 import { healthySiteState } from '../../test/faces/situation.ts'
-import { protectionGaps } from './protection.ts'
+import { listProtectionGaps } from './protection.ts'
 import { outletKey } from './state/features/power.ts'
 
 const COMPLETE = { hasProxmox: true, channelCount: 1, heartbeatCount: 1, needsRestart: [] }
@@ -16,14 +16,14 @@ function site(...unproven: string[]) {
 }
 
 test('a complete set-up has an empty checklist', () => {
-  expect(protectionGaps(site(), COMPLETE)).toEqual([])
+  expect(listProtectionGaps(site(), COMPLETE)).toEqual([])
 })
 
 test('a new installation lists every missing part with its command, and acting comes last', () => {
   const state = site()
   const hosts = state.policy.hosts.map((host) => ({ ...host, levels: [] }))
   const bare = { hasProxmox: false, channelCount: 0, heartbeatCount: 0, needsRestart: ['http.listen'] }
-  const gaps = protectionGaps({ ...state, policy: { ...state.policy, mode: 'dry-run', hosts } }, bare)
+  const gaps = listProtectionGaps({ ...state, policy: { ...state.policy, mode: 'dry-run', hosts } }, bare)
   expect(gaps.map(({ code, command }) => `${code}: ${command}`)).toEqual([
     'restart-needed: sudo systemctl restart proxmox-watchdog',
     'no-proxmox: sudo proxmox-watchdog setup proxmox',
@@ -37,7 +37,7 @@ test('a new installation lists every missing part with its command, and acting c
 test('the proof of a former outlet does not count, and the host that runs the watchdog needs none', () => {
   const state = site('pve1', 'pve2', 'pve3')
   const hosts = state.policy.hosts.map((host) => ({ ...host, runsHere: host.name === 'pve1' }))
-  expect(protectionGaps({ ...state, policy: { ...state.policy, hosts } }, COMPLETE)).toEqual([
+  expect(listProtectionGaps({ ...state, policy: { ...state.policy, hosts } }, COMPLETE)).toEqual([
     {
       code: 'outlet-unproven',
       sentence: 'The outlets of pve2 and pve3 have not been verified.',

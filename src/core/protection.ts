@@ -1,4 +1,4 @@
-import { list } from './phrase.ts'
+import { formatList } from './format.ts'
 import { arePrimaryOutletsProven } from './queries/proofs.ts'
 import type { State } from './state/types.ts'
 
@@ -31,7 +31,7 @@ export type Installation = {
 const MAX_NAMED_HOSTS = 5
 
 /** Lists the gaps in the set-up, in the order in which they should be fixed. */
-export function protectionGaps(state: State, installation: Installation): ProtectionGap[] {
+export function listProtectionGaps(state: State, installation: Installation): ProtectionGap[] {
   const { hasProxmox, channelCount, heartbeatCount, needsRestart } = installation
   const { mode, hosts, updates } = state.policy
   const gaps: ProtectionGap[] = []
@@ -40,7 +40,7 @@ export function protectionGaps(state: State, installation: Installation): Protec
   const setup = (step: string) => `proxmox-watchdog setup ${step}`
 
   if (needsRestart.length > 0) {
-    const sentence = `Changes to ${list(needsRestart)} take effect only after a restart.`
+    const sentence = `Changes to ${formatList(needsRestart)} take effect only after a restart.`
     add('restart-needed', sentence, 'systemctl restart proxmox-watchdog')
   }
   if (!hasProxmox) add('no-proxmox', 'Guests, storage, quorum and backups are not monitored.', setup('proxmox'))
@@ -54,18 +54,22 @@ export function protectionGaps(state: State, installation: Installation): Protec
     )
   }
   // The watchdog never power-cycles the host that it runs on, so that host needs no outlet.
-  const others = hosts.filter(({ runsHere }) => !runsHere)
-  const switched = others.filter(({ levels }) => levels.length > 0)
+  const otherHosts = hosts.filter(({ runsHere }) => !runsHere)
+  const switchableHosts = otherHosts.filter(({ levels }) => levels.length > 0)
   // If some hosts have an outlet, the others are assumed to have none on purpose.
-  if (others.length > 0 && switched.length === 0) {
+  if (otherHosts.length > 0 && switchableHosts.length === 0) {
     add('no-power-device', 'No host has a power device, so a hung host is reported but not restarted.', setup('power'))
   }
-  const unproven = switched.filter((host) => !arePrimaryOutletsProven(state, host)).map(({ name }) => name)
-  const [first] = unproven
+  const unverifiedHosts = switchableHosts
+    .filter((host) => !arePrimaryOutletsProven(state, host))
+    .map(({ name }) => name)
+  const [first] = unverifiedHosts
   if (first !== undefined) {
-    const more = unproven.length - MAX_NAMED_HOSTS
-    const names = list(more > 0 ? [...unproven.slice(0, MAX_NAMED_HOSTS), `${more} more`] : unproven)
-    const subject = unproven.length === 1 ? `The outlet of ${names} has` : `The outlets of ${names} have`
+    const omittedCount = unverifiedHosts.length - MAX_NAMED_HOSTS
+    const names = formatList(
+      omittedCount > 0 ? [...unverifiedHosts.slice(0, MAX_NAMED_HOSTS), `${omittedCount} more`] : unverifiedHosts,
+    )
+    const subject = unverifiedHosts.length === 1 ? `The outlet of ${names} has` : `The outlets of ${names} have`
     const drain = updates?.hosts.includes(first) === true ? ' --drain' : ''
     add('outlet-unproven', `${subject} not been verified.`, `proxmox-watchdog outlets verify ${first}${drain}`)
   }

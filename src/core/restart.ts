@@ -1,52 +1,55 @@
-import { slowestCommandMsOf } from './operations/command.ts'
+import { formatDurationText } from './format.ts'
+import { getSlowestCommandMs } from './operations/command.ts'
 import { startTurningOn } from './operations/turning-off.ts'
-import { durationText } from './phrase.ts'
 import { reportOutletConflicts } from './power/outlet-conflicts.ts'
-import { deviceOf, hostsOnOutlet } from './power/outlets.ts'
+import { findDevicePolicy, hostsOnOutlet } from './power/outlets.ts'
 import { endRequest } from './power/requests.ts'
-import { activeUpdateRun, currentHost } from './queries/live-update.ts'
-import { runNameOf } from './queries/proofs.ts'
+import { activeUpdateRun, currentHost } from './queries/active-update.ts'
+import { getRunDisplayName } from './queries/proofs.ts'
 import { activePowerOutage } from './queries/supply.ts'
 import { migrateProvenOutlets } from './recovery/verification.ts'
 import type { Draft } from './state/draft.ts'
 import { OPERATION_NAMES, type OutletProgress, outletKey, type PowerOperation } from './state/features/power.ts'
-import { metaOf, roundOf } from './state/initial.ts'
+import { getMeta, getRoundState } from './state/initial.ts'
 import type { FoundBreadcrumb, Input, State } from './state/types.ts'
-import { elapsedMs, later } from './time.ts'
+import { addMs, elapsedMs } from './time.ts'
 
 type StartedInput = Extract<Input, { kind: 'started' }>
 
 /**
  * Resumes the work of an earlier process. Its commands are discarded, and outlets that it turned off will be turned on.
  */
-export function resumeAfterRestart(draft: Draft, { breadcrumbs, storeLost, unreadBreadcrumbs }: StartedInput): void {
-  const { epoch } = metaOf(draft.state)
-  draft.putMeta({ epoch: epoch + 1, ...(storeLost === undefined ? {} : { forcedDryRun: storeLost }) })
+export function resumeAfterRestart(
+  draft: Draft,
+  { breadcrumbs, stateLossReason, unreadBreadcrumbs }: StartedInput,
+): void {
+  const { epoch } = getMeta(draft.state)
+  draft.updateMeta({ epoch: epoch + 1, ...(stateLossReason === undefined ? {} : { forcedDryRun: stateLossReason }) })
   recordMachineBoot(draft)
-  const open = Object.values(draft.state.operations)
+  const openOperations = Object.values(draft.state.operations)
   draft.report(
     'watchdog-started',
-    `The watchdog started (${draft.state.policy.mode}), ${describeUnfinishedWork(draft.state, open)}.`,
+    `The watchdog started (${draft.state.policy.mode}), ${describeUnfinishedWork(draft.state, openOperations)}.`,
   )
   migrateProvenOutlets(draft)
   reportOutletConflicts(draft)
-  if (storeLost !== undefined) draft.report('store-corrupt', storeLost)
+  if (stateLossReason !== undefined) draft.report('store-corrupt', stateLossReason)
   for (const { id } of Object.values(draft.state.commands)) draft.put('commands', id, undefined)
-  for (const operation of open) resumeOperation(draft, operation)
+  for (const operation of openOperations) resumeOperation(draft, operation)
   reserveIds(draft, breadcrumbs, unreadBreadcrumbs?.lastId ?? 0)
-  if (unreadBreadcrumbs !== undefined) draft.putRound({ marksUnread: true })
+  if (unreadBreadcrumbs !== undefined) draft.updateProbeRound({ marksUnread: true })
   processBreadcrumbs(draft, breadcrumbs)
-  draft.wakeIn(0)
+  draft.scheduleWakeIn(0)
 }
 
 /** Records a reboot of the watchdog's machine. The monotonic clock counts from boot, which gives the boot time. */
 function recordMachineBoot(draft: Draft): void {
   const { now } = draft
-  const { lastBootId } = metaOf(draft.state)
+  const { lastBootId } = getMeta(draft.state)
   if (lastBootId === now.bootId) return
-  draft.putMeta({
+  draft.updateMeta({
     lastBootId: now.bootId,
-    ...(lastBootId === undefined ? {} : { rebootedAt: later(now, -now.monoMs) }),
+    ...(lastBootId === undefined ? {} : { rebootedAt: addMs(now, -now.monoMs) }),
   })
 }
 
@@ -55,26 +58,26 @@ function recordMachineBoot(draft: Draft): void {
  * meantime, those outlets may have been wrongly recorded as turned off by hand, which is corrected here.
  */
 export function handleLateBreadcrumbs(draft: Draft, breadcrumbs: readonly FoundBreadcrumb[]): void {
-  const { startedAt, marksUnread } = roundOf(draft.state)
+  const { startedAt, marksUnread } = getRoundState(draft.state)
   for (const ref of breadcrumbs) {
     const record = draft.state.outlets[outletKey(ref)]
     const since = record?.manuallyOffSince
     if (record === undefined || since === undefined || elapsedMs(startedAt, since) < 0) continue
     draft.put('outlets', record.key, { ...record, manuallyOffSince: undefined })
   }
-  if (marksUnread === true) draft.putRound({ marksUnread: false })
+  if (marksUnread === true) draft.updateProbeRound({ marksUnread: false })
   processBreadcrumbs(draft, breadcrumbs)
-  draft.wakeIn(0)
+  draft.scheduleWakeIn(0)
 }
 
-function describeUnfinishedWork(state: State, open: readonly PowerOperation[]): string {
+function describeUnfinishedWork(state: State, openOperations: readonly PowerOperation[]): string {
   const run = activeUpdateRun(state)
-  const updated = run && currentHost(run)
+  const currentUpdate = run && currentHost(run)
   const work = [
-    ...open.map(({ kind, target }) => `the ${OPERATION_NAMES[kind]} of ${target}`),
-    ...(run === undefined || updated === undefined
+    ...openOperations.map(({ kind, target }) => `the ${OPERATION_NAMES[kind]} of ${target}`),
+    ...(run === undefined || currentUpdate === undefined
       ? []
-      : [`the ${runNameOf(run)} of ${updated.host} (${run.paused ? 'paused' : updated.step})`]),
+      : [`the ${getRunDisplayName(run)} of ${currentUpdate.host} (${run.paused ? 'paused' : currentUpdate.step})`]),
     ...(activePowerOutage(state) === undefined ? [] : ['a power failure']),
   ]
   return work.length === 0 ? 'with no unfinished work' : `taking over ${work.join(', ')}`
@@ -91,26 +94,29 @@ function resumeOperation(draft: Draft, operation: PowerOperation): void {
     if (operation.kind === 'cycle') endRequest(draft, operation.request.id)
     return
   }
-  const legs = operation.outlets.map((leg): OutletProgress => {
+  const outlets = operation.outlets.map((progress): OutletProgress => {
     // A command that was in flight may still take effect, so the outlet is read first.
-    const out = leg.step === 'turning-off' || leg.command !== undefined
-    const mayLand = out && leg.offCommittedAt !== undefined
-    const until = later(draft.now, slowestCommandMsOf(draft, leg))
+    const isInFlight = progress.step === 'turning-off' || progress.command !== undefined
+    const offMayTakeEffect = isInFlight && progress.offCommittedAt !== undefined
+    const until = addMs(draft.now, getSlowestCommandMs(draft, progress))
     return {
-      ...leg,
+      ...progress,
       // An outlet that was on before the restart is verified again before the operation finishes.
-      step: leg.step === 'on' && (leg.offCommittedAt !== undefined || operation.kind === 'on') ? 'settling' : leg.step,
+      step:
+        progress.step === 'on' && (progress.offCommittedAt !== undefined || operation.kind === 'on')
+          ? 'settling'
+          : progress.step,
       command: undefined,
       attempts: 0,
       nextAt: undefined,
       identityOk: undefined,
       // A command that was in flight may have started the device's auto-on timer, which matters if the outlet must stay
       // off.
-      ...(leg.step === 'arming' && leg.command !== undefined ? { timerArmed: 'yes' as const } : {}),
-      ...(mayLand || leg.offMayLandUntil !== undefined ? { offMayLandUntil: until } : {}),
+      ...(progress.step === 'arming' && progress.command !== undefined ? { timerArmed: 'yes' as const } : {}),
+      ...(offMayTakeEffect || progress.offMayLandUntil !== undefined ? { offMayLandUntil: until } : {}),
     }
   })
-  draft.put('operations', operation.id, { ...operation, outlets: legs, epoch: metaOf(draft.state).epoch })
+  draft.put('operations', operation.id, { ...operation, outlets, epoch: getMeta(draft.state).epoch })
 }
 
 /**
@@ -118,13 +124,13 @@ function resumeOperation(draft: Draft, operation: PowerOperation): void {
  * the state is lost, and a new operation with the same ID would delete such a file.
  */
 function reserveIds(draft: Draft, breadcrumbs: readonly FoundBreadcrumb[], lastId: number): void {
-  const { nextId } = metaOf(draft.state)
-  let free = Math.max(nextId, lastId + 1)
+  const { nextId } = getMeta(draft.state)
+  let nextFreeId = Math.max(nextId, lastId + 1)
   for (const { operation } of breadcrumbs) {
     const number = Number(/-(\d{1,15})$/.exec(operation)?.[1])
-    if (number >= free) free = number + 1
+    if (number >= nextFreeId) nextFreeId = number + 1
   }
-  if (free !== nextId) draft.putMeta({ nextId: free })
+  if (nextFreeId !== nextId) draft.updateMeta({ nextId: nextFreeId })
 }
 
 /**
@@ -132,15 +138,15 @@ function reserveIds(draft: Draft, breadcrumbs: readonly FoundBreadcrumb[], lastI
  * outlets that the others name.
  */
 function processBreadcrumbs(draft: Draft, breadcrumbs: readonly FoundBreadcrumb[]): void {
-  const live = new Set(Object.keys(draft.state.operations))
-  const served = new Set<string>()
-  for (const crumb of breadcrumbs) {
-    if (live.has(crumb.operation)) continue
-    if (isBreadcrumbObsolete(draft.state, crumb)) served.add(crumb.operation)
-    else restoreFromBreadcrumb(draft, crumb)
+  const activeIds = new Set(Object.keys(draft.state.operations))
+  const obsoleteIds = new Set<string>()
+  for (const breadcrumb of breadcrumbs) {
+    if (activeIds.has(breadcrumb.operation)) continue
+    if (isBreadcrumbObsolete(draft.state, breadcrumb)) obsoleteIds.add(breadcrumb.operation)
+    else restoreFromBreadcrumb(draft, breadcrumb)
   }
-  for (const operation of served) {
-    if (draft.state.operations[operation] === undefined) draft.effect({ kind: 'breadcrumb-remove', operation })
+  for (const operation of obsoleteIds) {
+    if (draft.state.operations[operation] === undefined) draft.addEffect({ kind: 'breadcrumb-remove', operation })
   }
 }
 
@@ -161,60 +167,65 @@ function isBreadcrumbObsolete(state: State, { operation, device, outlet }: Found
  * Turns on an outlet whose power operation was lost from the state, using the file that was written when the outlet was
  * turned off.
  */
-function restoreFromBreadcrumb(draft: Draft, crumb: FoundBreadcrumb): void {
-  const known = draft.state.operations[crumb.operation]
-  const ref = { device: crumb.device, outlet: crumb.outlet }
+function restoreFromBreadcrumb(draft: Draft, breadcrumb: FoundBreadcrumb): void {
+  const existingOperation = draft.state.operations[breadcrumb.operation]
+  const ref = { device: breadcrumb.device, outlet: breadcrumb.outlet }
   const key = outletKey(ref)
-  const about = { host: crumb.target, device: crumb.device, outlet: crumb.outlet, operation: crumb.operation }
-  const device = deviceOf(draft.state, crumb.device)
+  const eventFields = {
+    host: breadcrumb.target,
+    device: breadcrumb.device,
+    outlet: breadcrumb.outlet,
+    operation: breadcrumb.operation,
+  }
+  const device = findDevicePolicy(draft.state, breadcrumb.device)
   if (device === undefined) {
     draft.report(
       'breadcrumb-orphaned',
-      `Outlet ${key} of ${crumb.target} was turned off by the watchdog ${durationText(elapsedMs(crumb.offAt, draft.now))} ago (${crumb.reason}), but ${crumb.device} is no longer configured. Turn the outlet on manually.`,
-      about,
+      `Outlet ${key} of ${breadcrumb.target} was turned off by the watchdog ${formatDurationText(elapsedMs(breadcrumb.offAt, draft.now))} ago (${breadcrumb.reason}), but ${breadcrumb.device} is no longer configured. Turn the outlet on manually.`,
+      eventFields,
     )
     return
   }
-  if (crumb.deviceId !== undefined && draft.state.pins[crumb.device] === undefined) {
+  if (breadcrumb.deviceId !== undefined && draft.state.pins[breadcrumb.device] === undefined) {
     const pin = {
-      device: crumb.device,
-      deviceId: crumb.deviceId,
+      device: breadcrumb.device,
+      deviceId: breadcrumb.deviceId,
       model: 'as in the breadcrumb',
       at: draft.now,
       aliases: {},
     }
-    draft.put('pins', crumb.device, pin)
+    draft.put('pins', breadcrumb.device, pin)
   }
-  const leg: OutletProgress = {
+  const progress: OutletProgress = {
     ref,
     step: 'turning-on',
     attempts: 0,
-    offCommittedAt: crumb.offAt,
+    offCommittedAt: breadcrumb.offAt,
     // The device's auto-on timer may be running. Unless it is disarmed, it could turn the outlet on after a later OFF
     // command.
     timerArmed: 'yes',
-    offMayLandUntil: later(draft.now, device.slowestCommandMs),
+    offMayLandUntil: addMs(draft.now, device.slowestCommandMs),
   }
-  draft.put('operations', crumb.operation, {
-    id: crumb.operation,
-    target: known?.target ?? hostsOnOutlet(draft.state, ref)[0]?.name ?? `outlet:${key}`,
+  draft.put('operations', breadcrumb.operation, {
+    id: breadcrumb.operation,
+    target: existingOperation?.target ?? hostsOnOutlet(draft.state, ref)[0]?.name ?? `outlet:${key}`,
     kind: 'cycle',
     purpose: 'recovery',
-    reason: crumb.reason,
+    reason: breadcrumb.reason,
     level: 0,
-    epoch: metaOf(draft.state).epoch,
-    request: { id: `breadcrumb:${crumb.operation}`, revision: 0 },
+    epoch: getMeta(draft.state).epoch,
+    request: { id: `breadcrumb:${breadcrumb.operation}`, revision: 0 },
     mappingHash: '',
-    outlets: [...(known?.outlets ?? []), leg],
+    outlets: [...(existingOperation?.outlets ?? []), progress],
     evidence: ['a file outside the database records that the outlet was turned off'],
     phase: 'all-on',
-    createdAt: crumb.offAt,
+    createdAt: breadcrumb.offAt,
     holdMs: 0,
   })
   draft.report(
     'breadcrumb-honoured',
-    `Outlet ${key} of ${crumb.target} was turned off by the watchdog, which then lost its state. The outlet is being turned on.`,
-    about,
+    `Outlet ${key} of ${breadcrumb.target} was turned off by the watchdog, which then lost its state. The outlet is being turned on.`,
+    eventFields,
   )
 }
 
@@ -223,7 +234,7 @@ function restoreFromBreadcrumb(draft: Draft, crumb: FoundBreadcrumb): void {
  * device timer will do that.
  */
 export function prepareToStop(draft: Draft): void {
-  draft.putRound({ stopping: true })
+  draft.updateProbeRound({ stopping: true })
   draft.report('watchdog-stopping', 'The watchdog was asked to stop.')
   for (const operation of Object.values(draft.state.operations)) {
     if (operation.kind !== 'cycle') continue
@@ -250,7 +261,7 @@ export function prepareToStop(draft: Draft): void {
       startTurningOn(draft, { ...operation, aborted: { code: 'stopping', sentence: 'The watchdog is stopping.' } })
     }
   }
-  draft.wakeIn(0)
+  draft.scheduleWakeIn(0)
 }
 
 function allTimersArmed(operation: PowerOperation): boolean {

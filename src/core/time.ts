@@ -2,23 +2,23 @@
  * A point in time. `monoMs` is monotonic within one boot, which `bootId` identifies. `wallMs` is the wall clock, which
  * survives a reboot but may jump.
  */
-export type At = { readonly wallMs: number; readonly bootId: string; readonly monoMs: number }
+export type Instant = { readonly wallMs: number; readonly bootId: string; readonly monoMs: number }
 
 /**
  * Returns the milliseconds from `from` to `to`. Within a boot it uses the monotonic clock. Across boots it uses the
  * wall clock, and is never negative.
  */
-export function elapsedMs(from: At, to: At): number {
+export function elapsedMs(from: Instant, to: Instant): number {
   if (from.bootId === to.bootId) return to.monoMs - from.monoMs
   return Math.max(0, to.wallMs - from.wallMs)
 }
 
 /** Returns the time `ms` milliseconds after `at`, on both clocks. */
-export function later(at: At, ms: number): At {
+export function addMs(at: Instant, ms: number): Instant {
   return { wallMs: at.wallMs + ms, bootId: at.bootId, monoMs: at.monoMs + ms }
 }
 
 /** Reports whether `due` has been reached, by the monotonic clock within a boot and by the wall clock across boots. */
-export function reached(due: At, now: At): boolean {
+export function isReached(due: Instant, now: Instant): boolean {
   return due.bootId === now.bootId ? now.monoMs >= due.monoMs : now.wallMs >= due.wallMs
 }

@@ -20,21 +20,21 @@ async function lookedAt(decisionMs: number) {
   const fed: Input[] = []
   const engine = {
     state: { ...state, policy: { ...state.policy, devices } },
-    feed(input: Input) {
+    dispatch(input: Input) {
       fed.push(input)
       decidedMs += decisionMs
     },
   }
-  const look = async (name: string) => {
+  const inspect = async (name: string) => {
     await clock.sleep(Number(name.slice(3)))
-    return { ok: true, identity: { deviceId: name, model: 'M' }, readings: {}, areAll: true }
+    return { ok: true, identity: { deviceId: name, model: 'M' }, readings: {}, coversAllOutlets: true }
   }
-  const checks = new DeviceChecks(engine as unknown as Engine, busy, { look } as unknown as DeviceQueues)
+  const checks = new DeviceChecks(engine as unknown as Engine, busy, { inspect } as unknown as DeviceQueues)
   const running = checks.run()
   await clock.pass(20_000)
   checks.close()
   await running
-  return fed.map((input) => (input.kind === 'devices-looked-at' ? input.looks.map(({ device }) => device) : []))
+  return fed.map((input) => (input.kind === 'devices-looked-at' ? input.devicePolls.map(({ device }) => device) : []))
 }
 
 const later = (at: ReturnType<ManualClock['now']>, ms: number) => ({ ...at, monoMs: at.monoMs + ms })

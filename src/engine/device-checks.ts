@@ -19,12 +19,17 @@ export class DeviceChecks {
   #isSubmitting = false
 
   /**
-   * `isOwed` reports whether the watchdog may have left one of the device's outlets switched off, although no power
+   * `hasPendingPowerOn` reports whether the watchdog may have left one of the device's outlets switched off, although no power
    * operation records this yet.
    */
-  constructor(engine: Engine, clock: Clock, queues: DeviceQueues, isOwed: (device: string) => boolean = () => false) {
+  constructor(
+    engine: Engine,
+    clock: Clock,
+    queues: DeviceQueues,
+    hasPendingPowerOn: (device: string) => boolean = () => false,
+  ) {
     this.#engine = engine
-    this.#hasPendingPowerOn = isOwed
+    this.#hasPendingPowerOn = hasPendingPowerOn
     this.#clock = clock
     this.#queues = queues
   }
@@ -47,13 +52,13 @@ export class DeviceChecks {
    */
   async #check(device: string): Promise<void> {
     if (this.#hasPendingPowerOn(device) || this.#inUse(device)) return
-    const look = await this.#queues.look(device, outletsPoweringHosts(this.#engine.state.policy, device))
-    if (this.#closing.signal.aborted || (!look.ok && look.code === 'aborted')) return
-    if (look.ok) {
-      const { identity, readings, areAll } = look
-      this.#pendingResults.push({ kind: 'device-read', device, identity, readings, areAll })
+    const result = await this.#queues.inspect(device, outletsPoweringHosts(this.#engine.state.policy, device))
+    if (this.#closing.signal.aborted || (!result.ok && result.code === 'aborted')) return
+    if (result.ok) {
+      const { identity, readings, coversAllOutlets } = result
+      this.#pendingResults.push({ kind: 'device-read', device, identity, readings, coversAllOutlets })
     } else {
-      this.#pendingResults.push({ kind: 'device-failed', device, code: look.code, sentence: look.sentence })
+      this.#pendingResults.push({ kind: 'device-failed', device, code: result.code, sentence: result.sentence })
     }
     await this.#submitResults()
   }
@@ -67,12 +72,12 @@ export class DeviceChecks {
     this.#isSubmitting = true
     try {
       while (this.#pendingResults.length > 0 && !this.#closing.signal.aborted) {
-        const looks = this.#pendingResults
+        const results = this.#pendingResults
         this.#pendingResults = []
-        const begunMs = this.#clock.now().monoMs
-        this.#engine.feed({ kind: 'devices-looked-at', looks })
-        const tookMs = this.#clock.now().monoMs - begunMs
-        if (tookMs > 0) await this.#clock.sleep(tookMs * PAUSE_FACTOR, this.#closing.signal)
+        const startedMs = this.#clock.now().monoMs
+        this.#engine.dispatch({ kind: 'devices-looked-at', devicePolls: results })
+        const durationMs = this.#clock.now().monoMs - startedMs
+        if (durationMs > 0) await this.#clock.sleep(durationMs * PAUSE_FACTOR, this.#closing.signal)
       }
     } finally {
       this.#isSubmitting = false

@@ -1,6 +1,6 @@
 import { describe, expect, test } from 'vitest'
 import type { Command, CommandOp } from '../core/state/features/power.ts'
-import { later } from '../core/time.ts'
+import { addMs } from '../core/time.ts'
 import { CALL_TIMEOUT_MS, DeviceQueues } from './device-queues.ts'
 import { type CallLog, FakeDevice, untilAborted } from './testing/fakes.ts'
 import { ManualClock } from './testing/manual-clock.ts'
@@ -19,7 +19,7 @@ function setUp() {
     op,
     attempt: 1,
     epoch: 1,
-    sendBefore: later(clock.now(), 5_000),
+    sendBefore: addMs(clock.now(), 5_000),
     ...(op === 'arm' ? { armSeconds: 660 } : {}),
   })
   const run = (op: CommandOp, mayLeave = true, name?: string) => queues.run(command(op, name), () => mayLeave)
@@ -58,15 +58,15 @@ describe('commands', () => {
 
   test('waiting for commands ends when all have finished, including follow-ups, or when the caller aborts', async () => {
     const { run, queues, diary, device } = setUp()
-    await queues.commandsDone(new AbortController().signal)
+    await queues.waitForCommands(new AbortController().signal)
     void run('identify').then(() => run('on'))
-    await queues.commandsDone(new AbortController().signal)
+    await queues.waitForCommands(new AbortController().signal)
     expect(diary).toEqual(['identify', 'on'])
     const hold = held()
     device.before = () => hold.promise
     const read = run('read')
     const enough = new AbortController()
-    const waiting = queues.commandsDone(enough.signal)
+    const waiting = queues.waitForCommands(enough.signal)
     enough.abort()
     await waiting
     hold.resolve(undefined)
@@ -76,7 +76,7 @@ describe('commands', () => {
   test('a command aborts a running device check and is sent at once', async () => {
     const { run, queues, diary, device, clock } = setUp()
     device.before = (call, signal) => (call === 'readAll' ? untilAborted(signal) : Promise.resolve(undefined))
-    const look = queues.look('strip')
+    const look = queues.inspect('strip')
     await clock.settle()
     expect(await run('off')).toMatchObject({ outcome: 'ok' })
     expect(await look).toMatchObject({ ok: false, code: 'aborted' })
@@ -130,9 +130,9 @@ describe('commands', () => {
 
   test('a failed command is ambiguous only if it may have reached the device', async () => {
     const { run, device } = setUp()
-    const fail = (mayHaveLanded: boolean) => async () => ({
+    const fail = (mayHaveTakenEffect: boolean) => async () => ({
       ok: false as const,
-      error: { code: 'timeout' as const, sentence: 'no answer', mayHaveLanded },
+      error: { code: 'timeout' as const, sentence: 'no answer', mayHaveTakenEffect },
     })
     device.before = fail(true)
     expect(await run('off')).toEqual({ outcome: 'ambiguous', code: 'timeout', sentence: 'no answer' })
@@ -150,7 +150,7 @@ describe('commands', () => {
       code: 'driver-failed',
       sentence: expect.stringMatching(/an internal error/),
     })
-    expect(await queues.look('strip')).toMatchObject({
+    expect(await queues.inspect('strip')).toMatchObject({
       ok: false,
       code: 'driver-failed',
       sentence: expect.stringMatching(/strip.*an internal error/),
@@ -162,7 +162,7 @@ describe('commands', () => {
   test('a command reports a missing device or a missing timer', async () => {
     const { run, queues, diary } = setUp()
     expect(await run('off', true, 'gone')).toMatchObject({ outcome: 'not-sent', code: 'unmapped' })
-    expect(await queues.look('gone')).toMatchObject({ ok: false, code: 'unmapped' })
+    expect(await queues.inspect('gone')).toMatchObject({ ok: false, code: 'unmapped' })
     const plain = Object.assign(new FakeDevice(diary), { arm: undefined, disarm: undefined })
     queues.replace([plain])
     expect(await run('arm')).toMatchObject({ outcome: 'failed', code: 'not-supported' })
@@ -183,7 +183,7 @@ describe('the queues', () => {
     const { run, queues, diary, device, clock } = setUp()
     device.before = (_call, signal) => untilAborted(signal)
     const read = run('read')
-    const look = queues.look('strip')
+    const look = queues.inspect('strip')
     await clock.settle()
     await queues.close()
     expect(await read).toMatchObject({ outcome: 'failed', code: 'aborted' })
@@ -211,7 +211,7 @@ test('a call that never ends times out as ambiguous and does not block an ON for
 
 test('a device check that never ends times out as failed', async () => {
   const { clock, queues } = withHungDriver()
-  const look = queues.look('strip')
+  const look = queues.inspect('strip')
   await clock.pass(CALL_TIMEOUT_MS)
   expect(await look).toMatchObject({ ok: false, code: 'driver-failed' })
 })

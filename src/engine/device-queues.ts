@@ -1,7 +1,7 @@
 import { setImmediate } from 'node:timers/promises'
 import { type CodedFailure, failure, type Result } from '../core/result.ts'
-import type { Command, CommandResult, Reading } from '../core/state/features/power.ts'
-import type { At } from '../core/time.ts'
+import type { Command, CommandResult, TimedOutletReading } from '../core/state/features/power.ts'
+import type { Instant } from '../core/time.ts'
 import type { Clock } from '../ports/clock.ts'
 import type { LeaderPermit } from '../ports/pair.ts'
 import {
@@ -17,9 +17,9 @@ import { withUnlistedOutlets } from './unlisted-outlets.ts'
 export type DeviceCheckResult = Result<
   {
     identity: { readonly deviceId: string; readonly model: string }
-    readings: Readonly<Record<string, Reading>>
+    readings: Readonly<Record<string, TimedOutletReading>>
     /** True if the readings cover every outlet of the device. */
-    areAll: boolean
+    coversAllOutlets: boolean
   },
   CodedFailure
 >
@@ -41,7 +41,7 @@ export class DeviceQueues {
   readonly #queueTails = new Map<string, Promise<unknown>>()
   readonly #runningChecks = new Map<string, AbortController>()
   /** The power-off commands that are in flight. */
-  readonly #powerOffsInFlight = new Set<{ readonly isWanted: () => boolean; readonly end: AbortController }>()
+  readonly #powerOffsInFlight = new Set<{ readonly isStillNeeded: () => boolean; readonly end: AbortController }>()
   readonly #commands = new Set<Promise<unknown>>()
   readonly #closing = new AbortController()
 
@@ -65,18 +65,19 @@ export class DeviceQueues {
       return Promise.resolve({ outcome: 'not-sent', code: 'unmapped', sentence })
     }
     this.#runningChecks.get(device.name)?.abort()
-    const mine = this.#queue(device.name, async (): Promise<CommandResult> => {
-      const permitted = permit === undefined ? undefined : await permit()
-      if (permitted?.ok === false) return { outcome: 'not-sent', code: permitted.code, sentence: permitted.sentence }
-      const cuts = command.op === 'off' || command.op === 'arm'
-      if (cuts && (this.#timeLeftMs(command) <= 0 || !isWanted())) {
+    const queued = this.#enqueue(device.name, async (): Promise<CommandResult> => {
+      const permitResult = permit === undefined ? undefined : await permit()
+      if (permitResult?.ok === false)
+        return { outcome: 'not-sent', code: permitResult.code, sentence: permitResult.sentence }
+      const cutsPower = command.op === 'off' || command.op === 'arm'
+      if (cutsPower && (this.#timeLeftMs(command) <= 0 || !isWanted())) {
         const sentence = 'The command was dropped because it could not be sent in time.'
         return { outcome: 'not-sent', code: 'expired', sentence }
       }
       return this.#executeCommand(device, command, isWanted)
     })
     // An exception from a driver is an internal error, but the command may still have reached the device.
-    const result = mine.catch((error: unknown): CommandResult => {
+    const result = queued.catch((error: unknown): CommandResult => {
       return { outcome: 'ambiguous', code: DRIVER_FAILED, sentence: describeDriverError(device.name, error) }
     })
     this.#commands.add(result)
@@ -84,7 +85,7 @@ export class DeviceQueues {
   }
 
   /** Resolves once all commands have finished, including any that follow immediately, or when `signal` aborts. */
-  async commandsDone(signal: AbortSignal): Promise<void> {
+  async waitForCommands(signal: AbortSignal): Promise<void> {
     const aborted = new Promise<void>((resolve) => signal.addEventListener('abort', () => resolve(), { once: true }))
     while (this.#commands.size > 0 && !signal.aborted) {
       await Promise.race([Promise.all(this.#commands), aborted])
@@ -97,7 +98,7 @@ export class DeviceQueues {
    * take a minute to take effect.
    */
   abortUnwantedPowerOffs(): void {
-    for (const off of this.#powerOffsInFlight) if (!off.isWanted()) off.end.abort()
+    for (const powerOff of this.#powerOffsInFlight) if (!powerOff.isStillNeeded()) powerOff.end.abort()
   }
 
   /**
@@ -110,23 +111,23 @@ export class DeviceQueues {
     return Math.min(sendBefore.monoMs - now.monoMs, sendBefore.wallMs - now.wallMs)
   }
 
-  async #turnOff(device: PowerDevice, command: Command, isWanted: () => boolean): Promise<CommandResult> {
-    const off = { isWanted, end: new AbortController() }
-    this.#powerOffsInFlight.add(off)
-    if (this.#closing.signal.aborted) off.end.abort()
+  async #turnOff(device: PowerDevice, command: Command, isStillNeeded: () => boolean): Promise<CommandResult> {
+    const powerOff = { isStillNeeded, end: new AbortController() }
+    this.#powerOffsInFlight.add(powerOff)
+    if (this.#closing.signal.aborted) powerOff.end.abort()
     // Convert to real time, because devices do not follow the simulator's accelerated clock.
     const withinMs = Math.min(OFF_SEND_DEADLINE_MS, this.#timeLeftMs(command) / this.#clock.pace)
     try {
       return this.#toCommandResult(
-        await device.turnOff(command.ref.outlet, off.end.signal, withinMs, command.armSeconds),
+        await device.turnOff(command.ref.outlet, powerOff.end.signal, withinMs, command.armSeconds),
       )
     } finally {
-      this.#powerOffsInFlight.delete(off)
+      this.#powerOffsInFlight.delete(powerOff)
     }
   }
 
   /** Reads the identity and all outlets of a device. Never rejects. */
-  look(name: string, wanted: readonly string[] = []): Promise<DeviceCheckResult> {
+  inspect(name: string, requiredOutlets: readonly string[] = []): Promise<DeviceCheckResult> {
     const device = this.#devices.get(name)
     if (device === undefined) {
       return Promise.resolve(failure('unmapped', `The power device ${name} is not configured.`))
@@ -134,25 +135,29 @@ export class DeviceQueues {
     const cancel = new AbortController()
     if (this.#closing.signal.aborted) cancel.abort()
     this.#runningChecks.set(name, cancel)
-    return this.#queue(name, () => this.#readDevice(device, wanted, cancel.signal))
+    return this.#enqueue(name, () => this.#readDevice(device, requiredOutlets, cancel.signal))
       .catch((error: unknown): DeviceCheckResult => failure(DRIVER_FAILED, describeDriverError(name, error)))
       .finally(() => {
         if (this.#runningChecks.get(name) === cancel) this.#runningChecks.delete(name)
       })
   }
 
-  async #readDevice(device: PowerDevice, wanted: readonly string[], signal: AbortSignal): Promise<DeviceCheckResult> {
+  async #readDevice(
+    device: PowerDevice,
+    requiredOutlets: readonly string[],
+    signal: AbortSignal,
+  ): Promise<DeviceCheckResult> {
     const identity = await device.identify(signal)
-    if (!identity.ok) return failedCheck(identity.error)
-    const all = await device.readAll(signal)
-    if (!all.ok) return failedCheck(all.error)
-    const outlets = await withUnlistedOutlets(device, all.value, wanted, signal)
-    if (signal.aborted && outlets !== all.value) return failure('aborted', 'The check was cancelled.')
+    if (!identity.ok) return failedCheckResult(identity.error)
+    const allOutlets = await device.readAll(signal)
+    if (!allOutlets.ok) return failedCheckResult(allOutlets.error)
+    const outlets = await withUnlistedOutlets(device, allOutlets.value, requiredOutlets, signal)
+    if (signal.aborted && outlets !== allOutlets.value) return failure('aborted', 'The check was cancelled.')
     const at = this.#clock.now()
-    const readings: Record<string, Reading> = {}
-    for (const outlet of outlets) readings[outlet.outlet] = readingOf(outlet, at)
+    const readings: Record<string, TimedOutletReading> = {}
+    for (const outlet of outlets) readings[outlet.outlet] = toCoreReading(outlet, at)
     const { deviceId, model } = identity.value
-    return { ok: true, identity: { deviceId, model }, readings, areAll: device.listsAll === true }
+    return { ok: true, identity: { deviceId, model }, readings, coversAllOutlets: device.listsAllOutlets === true }
   }
 
   /** Adds devices, replacing those with the same name. Returns the replaced devices, which the caller must close. */
@@ -168,29 +173,29 @@ export class DeviceQueues {
 
   async close(): Promise<void> {
     this.#closing.abort()
-    for (const look of this.#runningChecks.values()) look.abort()
-    for (const off of this.#powerOffsInFlight) off.end.abort()
+    for (const check of this.#runningChecks.values()) check.abort()
+    for (const powerOff of this.#powerOffsInFlight) powerOff.end.abort()
     await Promise.all(this.#queueTails.values())
     await Promise.all([...this.#devices.values()].map((device) => device.close()))
   }
 
-  #queue<T>(name: string, job: () => Promise<T>): Promise<T> {
-    const before = this.#queueTails.get(name) ?? Promise.resolve()
-    const limited = () => this.#withTimeout(job)
-    const mine = before.then(limited, limited)
+  #enqueue<T>(name: string, job: () => Promise<T>): Promise<T> {
+    const queueTail = this.#queueTails.get(name) ?? Promise.resolve()
+    const runWithTimeout = () => this.#withTimeout(job)
+    const queued = queueTail.then(runWithTimeout, runWithTimeout)
     this.#queueTails.set(
       name,
-      mine.catch(() => undefined),
+      queued.catch(() => undefined),
     )
-    return mine
+    return queued
   }
 
   async #withTimeout<T>(job: () => Promise<T>): Promise<T> {
-    const ended = new AbortController()
-    const overdue = this.#clock.sleep(CALL_TIMEOUT_MS * this.#clock.pace, ended.signal).then((): never => {
+    const cleanup = new AbortController()
+    const timeout = this.#clock.sleep(CALL_TIMEOUT_MS * this.#clock.pace, cleanup.signal).then((): never => {
       throw new TypeError('the call timed out')
     })
-    return Promise.race([job(), overdue]).finally(() => ended.abort())
+    return Promise.race([job(), timeout]).finally(() => cleanup.abort())
   }
 
   async #executeCommand(device: PowerDevice, command: Command, isWanted: () => boolean): Promise<CommandResult> {
@@ -206,27 +211,28 @@ export class DeviceQueues {
       case 'on':
         return this.#toCommandResult(await device.turnOn(outlet, signal))
       case 'arm':
-        return timerResult(await device.arm?.(outlet, command.armSeconds ?? 0, signal))
+        return toTimerResult(await device.arm?.(outlet, command.armSeconds ?? 0, signal))
       case 'disarm':
-        return timerResult(await device.disarm?.(outlet, signal))
+        return toTimerResult(await device.disarm?.(outlet, signal))
     }
   }
 
   async #identify(device: PowerDevice, outlet: string, signal: AbortSignal): Promise<CommandResult> {
     const found = await device.identify(signal)
-    if (!found.ok) return resultOf(found.error)
+    if (!found.ok) return deviceErrorToResult(found.error)
     const { deviceId, model, outlets } = found.value
-    const known = outlets.find((each) => each.outlet === outlet)
+    const outletReading = outlets.find((candidate) => candidate.outlet === outlet)
     const at = this.#clock.now()
-    if (known !== undefined) return { outcome: 'ok', identity: { deviceId, model }, reading: readingOf(known, at) }
-    const read = await device.read(outlet, signal)
-    if (!read.ok) return resultOf(read.error)
-    return { outcome: 'ok', identity: { deviceId, model }, reading: readingOf(read.value, this.#clock.now()) }
+    if (outletReading !== undefined)
+      return { outcome: 'ok', identity: { deviceId, model }, reading: toCoreReading(outletReading, at) }
+    const readResult = await device.read(outlet, signal)
+    if (!readResult.ok) return deviceErrorToResult(readResult.error)
+    return { outcome: 'ok', identity: { deviceId, model }, reading: toCoreReading(readResult.value, this.#clock.now()) }
   }
 
   #toCommandResult(outcome: DeviceOutcome<OutletReading>): CommandResult {
-    if (!outcome.ok) return resultOf(outcome.error)
-    return { outcome: 'ok', reading: readingOf(outcome.value, this.#clock.now()) }
+    if (!outcome.ok) return deviceErrorToResult(outcome.error)
+    return { outcome: 'ok', reading: toCoreReading(outcome.value, this.#clock.now()) }
   }
 }
 
@@ -234,21 +240,21 @@ function describeDriverError(device: string, error: unknown): string {
   return `The driver of ${device} failed: ${error instanceof Error ? error.message : String(error)}`
 }
 
-function readingOf({ state, watts, alias, faults }: OutletReading, at: At): Reading {
+function toCoreReading({ state, watts, alias, faults }: OutletReading, at: Instant): TimedOutletReading {
   return { state, at, watts, alias, faults }
 }
 
-function resultOf({ code, sentence, mayHaveLanded }: DeviceError): CommandResult {
-  return { outcome: mayHaveLanded ? 'ambiguous' : 'failed', code, sentence }
+function deviceErrorToResult({ code, sentence, mayHaveTakenEffect }: DeviceError): CommandResult {
+  return { outcome: mayHaveTakenEffect ? 'ambiguous' : 'failed', code, sentence }
 }
 
-function timerResult(outcome: DeviceOutcome<void> | undefined): CommandResult {
+function toTimerResult(outcome: DeviceOutcome<void> | undefined): CommandResult {
   if (outcome === undefined) {
     return { outcome: 'failed', code: 'not-supported', sentence: 'The device has no built-in timer.' }
   }
-  return outcome.ok ? { outcome: 'ok' } : resultOf(outcome.error)
+  return outcome.ok ? { outcome: 'ok' } : deviceErrorToResult(outcome.error)
 }
 
-function failedCheck({ code, sentence }: DeviceError): DeviceCheckResult {
+function failedCheckResult({ code, sentence }: DeviceError): DeviceCheckResult {
   return failure(code, sentence)
 }

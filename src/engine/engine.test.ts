@@ -5,7 +5,7 @@ import type { Evidence } from '../core/state/features/evidence.ts'
 import type { Command } from '../core/state/features/power.ts'
 import { EMPTY_SNAPSHOT, initialState } from '../core/state/initial.ts'
 import type { Change, Event, FoundBreadcrumb, OperatorRequest, ServiceChange } from '../core/state/types.ts'
-import { later } from '../core/time.ts'
+import { addMs } from '../core/time.ts'
 import { DeviceQueues } from './device-queues.ts'
 import { Engine } from './engine.ts'
 import {
@@ -37,14 +37,14 @@ function setUp(policy = POLICY) {
   const events: Event[] = []
   const state = initialState(EMPTY_SNAPSHOT, policy, clock.now())
   const onEvents = (each: Event) => void events.push(each)
-  const handed: (readonly [boolean, string])[] = []
+  const isBodySent: (readonly [boolean, string])[] = []
   const onIncoming = (incoming: readonly InboxItem[], committed: boolean) => {
-    for (const each of incoming) if (each.kind === 'alert') handed.push([committed, wordOf(each)])
+    for (const each of incoming) if (each.kind === 'alert') isBodySent.push([committed, wordOf(each)])
   }
   const engine = new Engine({ clock, journal, breadcrumbs, probing, queues, state, onEvents, onIncoming })
   engines.push(engine)
   const codes = () => events.map(({ code }) => code)
-  return { diary, clock, journal, breadcrumbs, probing, device, queues, events, handed, engine, codes }
+  return { diary, clock, journal, breadcrumbs, probing, device, queues, events, isBodySent, engine, codes }
 }
 
 const wordOf = ({ labels, status }: AlertUpdate) => `${labels.alertname} ${status}`
@@ -55,9 +55,9 @@ type Bench = ReturnType<typeof setUp>
 async function watching(bench = setUp(), breadcrumbs: FoundBreadcrumb[] = []): Promise<Bench> {
   const { engine, queues } = bench
   engine.start(breadcrumbs)
-  const look = await queues.look('strip')
+  const look = await queues.inspect('strip')
   if (!look.ok) throw new TypeError(look.sentence)
-  engine.feed({ kind: 'device-read', device: 'strip', identity: look.identity, readings: look.readings })
+  engine.dispatch({ kind: 'device-read', device: 'strip', identity: look.identity, readings: look.readings })
   await round(bench)
   bench.diary.length = 0
   return bench
@@ -65,7 +65,7 @@ async function watching(bench = setUp(), breadcrumbs: FoundBreadcrumb[] = []): P
 
 async function round({ engine, probing, clock }: Bench): Promise<void> {
   const evidence: readonly Evidence[] = await probing.ask(1, 0, new AbortController().signal)
-  engine.feed({ kind: 'round', round: 1, evidence })
+  engine.dispatch({ kind: 'round', round: 1, evidence })
   await clock.settle()
 }
 
@@ -223,11 +223,11 @@ describe('alerts', () => {
   test('alerts are committed with their decision and published afterwards', async () => {
     const bench = await watching()
     await dies(bench)
-    expect(bench.handed).toEqual([
+    expect(bench.isBodySent).toEqual([
       [true, 'ProxmoxHostDown firing'],
       [true, 'ProxmoxPowerCycle firing'],
     ])
-    expect(bench.journal.inbox.filter(isAlert).map(wordOf)).toEqual(bench.handed.map(([, word]) => word))
+    expect(bench.journal.inbox.filter(isAlert).map(wordOf)).toEqual(bench.isBodySent.map(([, word]) => word))
     const off = bench.journal.commits.findIndex(({ changes }) =>
       changes.some(({ collection, value }) => collection === 'commands' && value?.op === 'off'),
     )
@@ -238,16 +238,16 @@ describe('alerts', () => {
     const bench = await watching()
     bench.journal.refuses = () => true
     await dies(bench)
-    expect(bench.handed).toEqual([
+    expect(bench.isBodySent).toEqual([
       [false, 'WatchdogStateStore firing'],
       [false, 'ProxmoxHostDown firing'],
     ])
     expect(bench.journal.inbox).toEqual([])
     await pass(bench, 60_000)
-    expect(bench.handed).toHaveLength(2)
+    expect(bench.isBodySent).toHaveLength(2)
     bench.journal.refuses = () => false
     await bench.clock.pass(5_000)
-    expect(bench.handed.slice(2, 4)).toEqual([
+    expect(bench.isBodySent.slice(2, 4)).toEqual([
       [true, 'WatchdogStateStore firing'],
       [true, 'ProxmoxHostDown firing'],
     ])
@@ -259,13 +259,19 @@ describe('alerts', () => {
 
   test('publishing an alert may raise further alerts', async () => {
     const bench = await watching()
-    bench.engine.feed({ kind: 'observed', name: 'WatchdogDeadLetters', subject: 'ntfy', holds: true, sentence: 'x' })
-    expect(bench.handed).toEqual([[true, 'WatchdogDeadLetters firing']])
+    bench.engine.dispatch({
+      kind: 'observed',
+      name: 'WatchdogDeadLetters',
+      subject: 'ntfy',
+      holds: true,
+      sentence: 'x',
+    })
+    expect(bench.isBodySent).toEqual([[true, 'WatchdogDeadLetters firing']])
   })
 
   test('alerts are stored even if there is no listener', async () => {
     const { engine, journal } = setUpWithoutAlertPath()
-    engine.feed({ kind: 'observed', name: 'WatchdogDeadLetters', subject: 'ntfy', holds: true, sentence: 'x' })
+    engine.dispatch({ kind: 'observed', name: 'WatchdogDeadLetters', subject: 'ntfy', holds: true, sentence: 'x' })
     expect(journal.inbox).toHaveLength(1)
   })
 })
@@ -346,13 +352,13 @@ describe('the loop', () => {
     const { engine } = bench
     const listener = (events: Event) => {
       seen.push(events.sentence)
-      if (events.sentence === 'one') engine.feed({ kind: 'noted', code: 'watchdog-late', sentence: 'two' })
+      if (events.sentence === 'one') engine.dispatch({ kind: 'noted', code: 'watchdog-late', sentence: 'two' })
     }
     bench.events.push = (...each: Event[]) => {
       for (const events of each) listener(events)
       return 0
     }
-    engine.feed({ kind: 'noted', code: 'watchdog-late', sentence: 'one' })
+    engine.dispatch({ kind: 'noted', code: 'watchdog-late', sentence: 'one' })
     expect(seen).toEqual(['one', 'two'])
   })
 
@@ -360,7 +366,7 @@ describe('the loop', () => {
     const without = setUp()
     without.device.before = async (call) =>
       call === 'arm'
-        ? { ok: false, error: { code: 'not-supported', sentence: 'no timer', mayHaveLanded: false } }
+        ? { ok: false, error: { code: 'not-supported', sentence: 'no timer', mayHaveTakenEffect: false } }
         : undefined
     const bench = await watching(without)
     await dies(bench)
@@ -382,7 +388,7 @@ describe('the loop', () => {
     hurry.abort()
     await other.engine.stop(hurry.signal)
     const before = other.events.length
-    other.engine.feed({ kind: 'noted', code: 'watchdog-late', sentence: 'too late' })
+    other.engine.dispatch({ kind: 'noted', code: 'watchdog-late', sentence: 'too late' })
     expect(other.events).toHaveLength(before)
   })
 })
@@ -400,7 +406,7 @@ test('a queued OFF is not sent if its operation is aborted', async () => {
     op: 'read',
     attempt: 1,
     epoch: 1,
-    sendBefore: later(clock.now(), 86_400_000),
+    sendBefore: addMs(clock.now(), 86_400_000),
   }
   device.before = async (call) => {
     if (call === 'arm') void queues.run(read, () => true)
@@ -410,7 +416,7 @@ test('a queued OFF is not sent if its operation is aborted', async () => {
   await clock.pass(100)
   expect(diary.slice(-3)).toEqual(['read', 'committed off', 'breadcrumb put'])
   expect(Object.values(engine.state.commands).map(({ op }) => op)).toEqual(['off'])
-  engine.feed({ kind: 'stopping' })
+  engine.dispatch({ kind: 'stopping' })
   slow.resolve(undefined)
   await clock.pass(100)
   expect(diary).toContain('on')
@@ -424,7 +430,7 @@ test('a slow OFF is aborted and the outlet switched on if the host recovers', as
     if (call !== 'off') return undefined
     await untilAborted(signal)
     diary.push('off ended')
-    return { ok: false, error: { code: 'aborted', sentence: 'It was ended.', mayHaveLanded: true } }
+    return { ok: false, error: { code: 'aborted', sentence: 'It was ended.', mayHaveTakenEffect: true } }
   }
   await dies(bench, POLICY.failureThreshold)
   await clock.pass(10_000)
@@ -462,7 +468,7 @@ describe('the rows of a service', () => {
     expect(engine.write([disarm(wanted)])).toBe(false)
     expect([engine.storeOk, engine.state.disarms['main/pve1']]).toEqual([false, before])
     journal.refuses = () => false
-    engine.feed({ kind: 'wake' })
+    engine.dispatch({ kind: 'wake' })
     expect([engine.storeOk, stored(journal)]).toEqual([true, before])
   })
 
@@ -473,7 +479,7 @@ describe('the rows of a service', () => {
       written.push(engine.write([disarm(disarmRowFixture())]))
       return false
     }
-    engine.feed({ kind: 'noted', code: 'node-watchdog-trouble', sentence: 'HA is busy.' })
+    engine.dispatch({ kind: 'noted', code: 'node-watchdog-trouble', sentence: 'HA is busy.' })
     engine.close()
     written.push(engine.write([disarm(disarmRowFixture())]))
     expect([written, engine.state.disarms]).toEqual([[false, false], {}])

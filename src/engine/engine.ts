@@ -1,12 +1,12 @@
 import type { InboxItem } from '../core/alert-catalog/types.ts'
 import { decide } from '../core/decide.ts'
-import { readdressedHosts } from '../core/evidence/moved.ts'
+import { findReaddressedHosts } from '../core/evidence/readdressed-hosts.ts'
 import { hasOutletsToRestore } from '../core/restart.ts'
 import type { Result } from '../core/result.ts'
 import type { ActionResult, PlanAction } from '../core/state/features/cluster-actions.ts'
 import { type Command, type CommandResult, outletKey } from '../core/state/features/power.ts'
 import type { UpdateAction, UpdateOrder } from '../core/state/features/updates.ts'
-import { roundOf } from '../core/state/initial.ts'
+import { getRoundState } from '../core/state/initial.ts'
 import type { WakeOnLan } from '../core/state/policy.ts'
 import type {
   Effect,
@@ -17,18 +17,18 @@ import type {
   ServiceChange,
   State,
 } from '../core/state/types.ts'
-import type { At } from '../core/time.ts'
+import type { Instant } from '../core/time.ts'
 import type { Actions } from '../ports/actions.ts'
 import type { Clock } from '../ports/clock.ts'
 import type { Breadcrumbs, Journal } from '../ports/journal.ts'
 import { type Leadership, NO_LONGER_LEADER, notReplicatedFailure } from '../ports/pair.ts'
 import type { HostProber } from '../ports/probe.ts'
-import type { OrderAnswer, UpdatesModule } from '../ports/updates.ts'
+import type { OrderResponse, UpdatesModule } from '../ports/updates.ts'
+import { BufferedStateStore } from './buffered-state.ts'
 import type { DeviceQueues } from './device-queues.ts'
-import { StateKeeper } from './memory.ts'
 import { WakeTimer } from './wake-timer.ts'
 
-export type EngineParts = {
+export type EngineDeps = {
   readonly clock: Clock
   readonly journal: Journal
   readonly breadcrumbs: Breadcrumbs
@@ -58,12 +58,12 @@ const STORE_RETRY_MS = 5_000
  * step.
  */
 export class Engine {
-  readonly #parts: EngineParts
-  readonly #stateKeeper: StateKeeper
+  readonly #deps: EngineDeps
+  readonly #stateKeeper: BufferedStateStore
   readonly #wakeTimer: WakeTimer
   readonly #storeRetryTimer: WakeTimer
   readonly #inputQueue: Input[] = []
-  readonly #answerCallbacks: ((answer: OrderAnswer) => void)[] = []
+  readonly #responseCallbacks: ((response: OrderResponse) => void)[] = []
   readonly #closing = new AbortController()
   readonly #idleListeners = new Set<() => void>()
   #prober: HostProber
@@ -71,12 +71,12 @@ export class Engine {
   #deciding = false
   #storeOk = true
 
-  constructor(parts: EngineParts) {
-    this.#parts = parts
-    this.#prober = parts.probing
-    this.#stateKeeper = new StateKeeper(parts.journal, parts.state)
-    this.#wakeTimer = new WakeTimer(parts.clock, () => this.feed({ kind: 'wake' }))
-    this.#storeRetryTimer = new WakeTimer(parts.clock, () => this.#retryStore())
+  constructor(deps: EngineDeps) {
+    this.#deps = deps
+    this.#prober = deps.probing
+    this.#stateKeeper = new BufferedStateStore(deps.journal, deps.state)
+    this.#wakeTimer = new WakeTimer(deps.clock, () => this.dispatch({ kind: 'wake' }))
+    this.#storeRetryTimer = new WakeTimer(deps.clock, () => this.#retryStore())
   }
 
   get state(): State {
@@ -87,20 +87,20 @@ export class Engine {
     return this.#storeOk
   }
 
-  now(): At {
-    return this.#parts.clock.now()
+  now(): Instant {
+    return this.#deps.clock.now()
   }
 
   start(
     breadcrumbs: readonly FoundBreadcrumb[],
-    storeLost?: string,
+    stateLossReason?: string,
     unreadBreadcrumbs?: { readonly lastId: number },
   ): void {
-    this.feed({ kind: 'started', breadcrumbs, storeLost, unreadBreadcrumbs })
+    this.dispatch({ kind: 'started', breadcrumbs, stateLossReason, unreadBreadcrumbs })
   }
 
   /** Processes an input. If another input is being processed, this one is queued behind it. */
-  feed(input: Input): void {
+  dispatch(input: Input): void {
     this.#inputQueue.push(input)
     if (this.#deciding) return
     this.#deciding = true
@@ -116,28 +116,28 @@ export class Engine {
   /** Commits a service's changes, and returns whether they were stored. It implements `ServiceJournal.write`. */
   write(changes: readonly ServiceChange[]): boolean {
     if (this.#deciding) return false
-    const before = this.state
-    this.feed({ kind: 'service-changes', changes })
+    const previous = this.state
+    this.dispatch({ kind: 'service-changes', changes })
     if (this.#stateKeeper.hasCommitted(changes)) return true
     // Undo the change. Otherwise the rows would be committed once the disk recovers, which would execute a request that
     // the service has refused.
-    const undo = changes.map(({ collection, key }) => ({ collection, key, value: before[collection][key] }))
-    this.feed({ kind: 'service-changes', changes: undo as ServiceChange[] })
+    const undo = changes.map(({ collection, key }) => ({ collection, key, value: previous[collection][key] }))
+    this.dispatch({ kind: 'service-changes', changes: undo as ServiceChange[] })
     return false
   }
 
-  order(order: OperatorRequest): Promise<OrderAnswer> {
+  order(order: OperatorRequest): Promise<OrderResponse> {
     return this.#submitOrder({ kind: 'operator', order })
   }
 
   /**
    * Submits a command for rolling updates. The update module must be loaded first, because it produces the response.
    */
-  orderUpdate(order: UpdateOrder): Promise<OrderAnswer> {
+  submitUpdateOrder(order: UpdateOrder): Promise<OrderResponse> {
     return this.#submitOrder({ kind: 'update-order', order })
   }
 
-  #submitOrder(order: Input): Promise<OrderAnswer> {
+  #submitOrder(order: Input): Promise<OrderResponse> {
     if (this.#closing.signal.aborted) {
       return Promise.resolve({
         ok: false,
@@ -146,26 +146,26 @@ export class Engine {
       })
     }
     return new Promise((resolve) => {
-      this.#answerCallbacks.push(resolve)
-      this.feed(order)
+      this.#responseCallbacks.push(resolve)
+      this.dispatch(order)
     })
   }
 
   reconfigure(policy: State['policy'], probing: HostProber): void {
     this.#prober = probing
-    const moved = readdressedHosts(this.state.policy, policy)
+    const moved = findReaddressedHosts(this.state.policy, policy)
     this.#stateKeeper.setPolicy(policy)
-    this.feed({ kind: 'configured', policy, moved })
+    this.dispatch({ kind: 'configured', policy, moved })
   }
 
   /** Resolves once every outlet that the watchdog is power-cycling is on again, or when `signal` aborts. */
   async stop(signal: AbortSignal): Promise<void> {
-    const { leadership } = this.#parts
-    this.feed({ kind: 'stopping' })
+    const { leadership } = this.#deps
+    this.dispatch({ kind: 'stopping' })
     await new Promise<void>((resolve) => {
       const check = () => {
-        const follows = leadership !== undefined && leadership.term === undefined
-        if (signal.aborted || follows || !hasOutletsToRestore(this.state)) {
+        const isFollower = leadership !== undefined && leadership.term === undefined
+        if (signal.aborted || isFollower || !hasOutletsToRestore(this.state)) {
           this.#idleListeners.delete(check)
           resolve()
         }
@@ -186,22 +186,24 @@ export class Engine {
 
   #processInput(input: Input): void {
     if (this.#closing.signal.aborted) return
-    const { leadership, clock, updates } = this.#parts
-    const [now, slice] = [clock.now(), updates?.()?.step]
-    const decision = leadership?.decide(this.state, input, now, slice) ?? decide(this.state, input, now, slice)
-    const before = this.#stateKeeper.settled
+    const { leadership, clock, updates } = this.#deps
+    const [now, updateStep] = [clock.now(), updates?.()?.step]
+    const decision =
+      leadership?.decide(this.state, input, now, updateStep) ?? decide(this.state, input, now, updateStep)
+    const previous = this.#stateKeeper.settled
     const { outcome, incoming } = this.#stateKeeper.take(decision)
     // A command that postpones a shutdown cannot be saved to the reserved disk space, because it is part of the power
     // failure record, which is too large.
     const isPostponement = input.kind === 'operator' && input.order.order === 'postpone'
-    const isLost =
-      !outcome.ok && isPersistentOrder(input) && (isPostponement || !this.#stateKeeper.saveToReserve(decision))
-    this.#parts.queues.abortUnwantedPowerOffs()
-    for (const event of decision.events) this.#parts.onEvents(event)
-    for (const effect of decision.effects) this.#runEffect(isLost ? withNotStoredWarning(effect) : effect, outcome.ok)
+    const isNotStored =
+      !outcome.ok && isPersistentOrder(input) && (isPostponement || !this.#stateKeeper.saveToReserveFile(decision))
+    this.#deps.queues.abortUnwantedPowerOffs()
+    for (const event of decision.events) this.#deps.onEvents(event)
+    for (const effect of decision.effects)
+      this.#runEffect(isNotStored ? withNotStoredWarning(effect) : effect, outcome.ok)
     this.#wakeTimer.set(decision.wakeAt)
-    if (incoming.length > 0) this.#parts.onIncoming?.(incoming, outcome.ok)
-    if (outcome.ok && before) return
+    if (incoming.length > 0) this.#deps.onIncoming?.(incoming, outcome.ok)
+    if (outcome.ok && previous) return
     if (outcome.ok) this.#recordStoreHealth(true, 'The state database is writable again.')
     else this.#recordStoreHealth(false, outcome.sentence)
   }
@@ -236,19 +238,19 @@ export class Engine {
    * Responds to an operator's command. With several instances, success is only reported once the command has been
    * replicated to etcd.
    */
-  async #respondToOrder(answer: OrderAnswer): Promise<void> {
-    const resolve = this.#answerCallbacks.shift()
-    const { leadership } = this.#parts
-    const copied = answer.ok && leadership !== undefined ? await leadership.permit() : undefined
-    resolve?.(copied?.ok === false ? notReplicatedFailure(copied) : answer)
+  async #respondToOrder(response: OrderResponse): Promise<void> {
+    const resolve = this.#responseCallbacks.shift()
+    const { leadership } = this.#deps
+    const replication = response.ok && leadership !== undefined ? await leadership.permit() : undefined
+    resolve?.(replication?.ok === false ? notReplicatedFailure(replication) : response)
   }
 
   /**
    * Returns a function that reports whether the current leadership term is still running. Results from an earlier term
    * must be ignored, because another leader may have reused their IDs.
    */
-  #sameTermCheck(): () => boolean {
-    const { leadership } = this.#parts
+  #createTermCheck(): () => boolean {
+    const { leadership } = this.#deps
     const term = leadership?.term
     return () => leadership?.term === term
   }
@@ -258,14 +260,14 @@ export class Engine {
    * sent even if the commit failed, because the outlet must not stay off.
    */
   #sendCommand(command: Command, committed: boolean): void {
-    const cuts = command.op === 'off' || command.op === 'arm'
-    const refused = cuts ? this.#preparePowerOff(command, committed) : undefined
-    const { queues, leadership } = this.#parts
-    const isInTerm = this.#sameTermCheck()
+    const cutsPower = command.op === 'off' || command.op === 'arm'
+    const refusal = cutsPower ? this.#preparePowerOff(command, committed) : undefined
+    const { queues, leadership } = this.#deps
+    const isInTerm = this.#createTermCheck()
     const permit = leadership && (async () => (isInTerm() ? leadership.permitCommand(command) : NO_LONGER_LEADER))
     const isWanted = () => !this.#closing.signal.aborted && isInTerm() && this.#isStillWanted(command)
-    const running = refused === undefined ? queues.run(command, isWanted, permit) : Promise.resolve(refused)
-    void running.then((result) => isInTerm() && this.feed({ kind: 'command-result', command: command.id, result }))
+    const running = refusal === undefined ? queues.run(command, isWanted, permit) : Promise.resolve(refusal)
+    void running.then((result) => isInTerm() && this.dispatch({ kind: 'command-result', command: command.id, result }))
   }
 
   /**
@@ -274,11 +276,11 @@ export class Engine {
    */
   #isStillWanted({ id, operation: operationId, outletIndex, op }: Command): boolean {
     const operation = this.state.operations[operationId]
-    const mine = operation?.outlets[outletIndex]
+    const outlet = operation?.outlets[outletIndex]
     return (
       operation?.aborted === undefined &&
-      mine?.command === id &&
-      mine.step === (op === 'arm' ? 'arming' : 'turning-off')
+      outlet?.command === id &&
+      outlet.step === (op === 'arm' ? 'arming' : 'turning-off')
     )
   }
 
@@ -287,7 +289,7 @@ export class Engine {
       return notSentResult('store-unavailable', 'Could not write to the state database, so the command was not sent.')
     const operation = this.state.operations[command.operation]
     if (command.op !== 'off' || operation?.kind !== 'cycle') return undefined
-    const put = this.#parts.breadcrumbs.put({
+    const writeResult = this.#deps.breadcrumbs.put({
       operation: operation.id,
       target: operation.target,
       device: command.ref.device,
@@ -299,8 +301,11 @@ export class Engine {
       offAtMonoMs: this.now().monoMs,
       holdMs: operation.holdMs,
     })
-    if (put.ok) return undefined
-    return notSentResult('breadcrumb-failed', `Outlet ${outletKey(command.ref)} was not turned off. ${put.sentence}`)
+    if (writeResult.ok) return undefined
+    return notSentResult(
+      'breadcrumb-failed',
+      `Outlet ${outletKey(command.ref)} was not turned off. ${writeResult.sentence}`,
+    )
   }
 
   /**
@@ -308,61 +313,63 @@ export class Engine {
    * the action had been started.
    */
   async #runCommittedAction(action: PlanAction | UpdateAction, committed: boolean): Promise<void> {
-    const isInTerm = this.#sameTermCheck()
+    const isInTerm = this.#createTermCheck()
     const result: ActionResult = !committed
-      ? failedAction('store-unavailable', 'Could not write to the state database, so the action was not started.')
+      ? failedActionResult('store-unavailable', 'Could not write to the state database, so the action was not started.')
       : await this.#run(action)
-    if (isInTerm()) this.feed({ kind: 'action-result', action: action.id, result })
+    if (isInTerm()) this.dispatch({ kind: 'action-result', action: action.id, result })
   }
 
   async #run(action: PlanAction | UpdateAction): Promise<ActionResult> {
-    const { actions, leadership } = this.#parts
+    const { actions, leadership } = this.#deps
     const permit = leadership && (await leadership.permit())
-    if (permit?.ok === false) return failedAction(permit.code, permit.sentence)
-    return actions?.run(action) ?? failedAction('not-configured', 'No Proxmox cluster is configured for this action.')
+    if (permit?.ok === false) return failedActionResult(permit.code, permit.sentence)
+    return (
+      actions?.run(action) ?? failedActionResult('not-configured', 'No Proxmox cluster is configured for this action.')
+    )
   }
 
   /** Sends a Wake-on-LAN packet. Like a power-on command, it is sent even if the state could not be committed. */
-  async #wakeOnLan(host: string, to: WakeOnLan): Promise<void> {
-    const { leadership } = this.#parts
+  async #wakeOnLan(host: string, target: WakeOnLan): Promise<void> {
+    const { leadership } = this.#deps
     if (leadership !== undefined && !(await leadership.permit()).ok) return
-    const sent = await this.#parts.wakeOnLan?.(to)
-    if (sent?.ok === false) this.feed({ kind: 'noted', code: 'wake-on-lan-failed', sentence: sent.sentence, host })
+    const sent = await this.#deps.wakeOnLan?.(target)
+    if (sent?.ok === false) this.dispatch({ kind: 'noted', code: 'wake-on-lan-failed', sentence: sent.sentence, host })
   }
 
   async #probe(hosts: readonly string[]): Promise<void> {
     const deadlineMs = this.state.policy.intervalMs * 0.9
     const evidence = await this.#prober.ask(0, deadlineMs, this.#closing.signal, hosts)
-    this.feed({ kind: 'probed', evidence })
+    this.dispatch({ kind: 'probed', evidence })
   }
 
   #removeBreadcrumbs(): void {
     const operations = this.#breadcrumbsToRemove
     this.#breadcrumbsToRemove = []
     for (const operation of operations) {
-      if (!this.#parts.breadcrumbs.remove(operation).ok) this.#breadcrumbsToRemove.push(operation)
+      if (!this.#deps.breadcrumbs.remove(operation).ok) this.#breadcrumbsToRemove.push(operation)
     }
-    if (this.#breadcrumbsToRemove.length > 0) this.#storeRetryTimer.setAfter(STORE_RETRY_MS)
+    if (this.#breadcrumbsToRemove.length > 0) this.#storeRetryTimer.scheduleIn(STORE_RETRY_MS)
   }
 
   #recordStoreHealth(ok: boolean, sentence: string): void {
     if (ok) this.#removeBreadcrumbs()
-    else this.#storeRetryTimer.setAfter(STORE_RETRY_MS)
+    else this.#storeRetryTimer.scheduleIn(STORE_RETRY_MS)
     this.#storeOk = ok
-    if (roundOf(this.state).storeOk !== ok) this.#inputQueue.push({ kind: 'store', ok, sentence })
+    if (getRoundState(this.state).storeOk !== ok) this.#inputQueue.push({ kind: 'store', ok, sentence })
   }
 
   #retryStore(): void {
     const { outcome, incoming } = this.#stateKeeper.retry()
-    if (!outcome.ok) return this.#storeRetryTimer.setAfter(STORE_RETRY_MS)
-    if (incoming.length > 0) this.#parts.onIncoming?.(incoming, true)
+    if (!outcome.ok) return this.#storeRetryTimer.scheduleIn(STORE_RETRY_MS)
+    if (incoming.length > 0) this.#deps.onIncoming?.(incoming, true)
     this.#removeBreadcrumbs()
     this.#reportStoreHealth(true, 'The state database is writable again.')
   }
 
   #reportStoreHealth(ok: boolean, sentence: string): void {
     this.#storeOk = ok
-    if (roundOf(this.state).storeOk !== ok) this.feed({ kind: 'store', ok, sentence })
+    if (getRoundState(this.state).storeOk !== ok) this.dispatch({ kind: 'store', ok, sentence })
   }
 }
 
@@ -385,6 +392,6 @@ function notSentResult(code: string, sentence: string): CommandResult {
   return { outcome: 'not-sent', code, sentence }
 }
 
-function failedAction(code: string, sentence: string): ActionResult {
+function failedActionResult(code: string, sentence: string): ActionResult {
   return { outcome: 'failed', code, sentence }
 }

@@ -1,9 +1,9 @@
 import { hostWatts } from '../core/queries/host-watts.ts'
 import type { HostPolicy } from '../core/state/policy.ts'
 import type { State } from '../core/state/types.ts'
-import type { At } from '../core/time.ts'
-import type { HostHistorySource, HostSample, ProbeStat, ReplyStatus } from '../ports/daemon.ts'
-import { roundedMeasurement } from './host-archive.ts'
+import type { Instant } from '../core/time.ts'
+import type { HostHistorySource, HostSample, ProbeStats, ReplyStatus } from '../ports/daemon.ts'
+import { roundMeasurement } from './host-archive.ts'
 
 export const MAX_HISTORY_ROUNDS = 720
 /**
@@ -20,7 +20,7 @@ const REPLY_STATUSES: readonly (ReplyStatus | undefined)[] = [undefined, 'all', 
 /** Each sample has three fields: replies, response time and watts. NaN means that a value was not measured. */
 const FIELDS_PER_SAMPLE = 3
 
-type Round = { readonly at: At; readonly values: Float32Array }
+type Round = { readonly at: Instant; readonly values: Float32Array }
 
 /**
  * Keeps the recent probe results of every host for display. The data is only held in memory and does not affect any
@@ -32,15 +32,15 @@ export class HostHistories implements HostHistorySource {
   #rounds: Round[] = []
 
   /** Records the results of the current probe round. Call this once after each round. */
-  record(state: State, stats: readonly ProbeStat[]): void {
+  record(state: State, stats: readonly ProbeStats[]): void {
     const round = state.roundNow.now
     if (round === undefined) return
     const { hosts } = state.policy
     if (hosts !== this.#hosts) this.#reindexHosts(hosts)
-    const fastest = fastestReplies(stats)
+    const fastest = findFastestReplyTimes(stats)
     const values = new Float32Array(hosts.length * FIELDS_PER_SAMPLE)
     hosts.forEach((host, index) => {
-      const replies = repliesOf(state, host)
+      const replies = summarizeReplies(state, host)
       const answerMs = replies === 'all' || replies === 'some' ? fastest.get(host.name) : undefined
       values.set(
         [REPLY_STATUSES.indexOf(replies), answerMs ?? Number.NaN, hostWatts(state, host) ?? Number.NaN],
@@ -54,8 +54,8 @@ export class HostHistories implements HostHistorySource {
   replies(host: string, rounds: number): ReplyStatus[] {
     const offset = this.#offsets.get(host)
     if (offset === undefined) return []
-    const all = this.#rounds.slice(-rounds).map(({ values }) => REPLY_STATUSES[values[offset] ?? 0])
-    return all.filter((replies) => replies !== undefined)
+    const statuses = this.#rounds.slice(-rounds).map(({ values }) => REPLY_STATUSES[values[offset] ?? 0])
+    return statuses.filter((replies) => replies !== undefined)
   }
 
   /** Returns the measurements of a host in the last `rounds` rounds, oldest first. */
@@ -67,20 +67,20 @@ export class HostHistories implements HostHistorySource {
       .filter(({ values }) => values[offset] !== 0)
       .map(({ at, values }) => ({
         at,
-        answerMs: roundedMeasurement(values[offset + 1]),
-        watts: roundedMeasurement(values[offset + 2]),
+        answerMs: roundMeasurement(values[offset + 1]),
+        watts: roundMeasurement(values[offset + 2]),
       }))
   }
 
   /** Moves each host's history to its new position after a configuration reload. */
   #reindexHosts(hosts: readonly HostPolicy[]): void {
-    const before = hosts.map(({ name }) => this.#offsets.get(name))
+    const oldOffsets = hosts.map(({ name }) => this.#offsets.get(name))
     this.#hosts = hosts
     this.#offsets = new Map(hosts.map(({ name }, index) => [name, index * FIELDS_PER_SAMPLE]))
     this.#trim()
     this.#rounds = this.#rounds.map(({ at, values: old }) => {
       const values = new Float32Array(hosts.length * FIELDS_PER_SAMPLE)
-      before.forEach((offset, index) => {
+      oldOffsets.forEach((offset, index) => {
         if (offset !== undefined)
           values.set(old.subarray(offset, offset + FIELDS_PER_SAMPLE), index * FIELDS_PER_SAMPLE)
       })
@@ -89,8 +89,8 @@ export class HostHistories implements HostHistorySource {
   }
 
   #trim(): void {
-    const kept = Math.min(MAX_HISTORY_ROUNDS, Math.floor(MAX_HISTORY_SAMPLES / this.#hosts.length))
-    this.#rounds.splice(0, this.#rounds.length - kept)
+    const maxRounds = Math.min(MAX_HISTORY_ROUNDS, Math.floor(MAX_HISTORY_SAMPLES / this.#hosts.length))
+    this.#rounds.splice(0, this.#rounds.length - maxRounds)
   }
 }
 
@@ -98,17 +98,17 @@ export class HostHistories implements HostHistorySource {
  * Summarizes the replies of a host's probes. Probes that do not show whether the host is alive are ignored, such as
  * that of a BMC.
  */
-function repliesOf(state: State, host: HostPolicy): ReplyStatus {
+function summarizeReplies(state: State, host: HostPolicy): ReplyStatus {
   const latest = state.hostsNow[host.name]?.latest ?? {}
-  const said = host.channels.filter(({ proves }) => proves !== 'none').map(({ name }) => latest[name]?.says)
-  if (said.includes('life')) {
+  const results = host.channels.filter(({ proves }) => proves !== 'none').map(({ name }) => latest[name]?.says)
+  if (results.includes('life')) {
     const isWedging = (state.hostsNow[host.name]?.wedgedRounds ?? 0) > 0
-    return !isWedging && said.every((says) => says === 'life') ? 'all' : 'some'
+    return !isWedging && results.every((result) => result === 'life') ? 'all' : 'some'
   }
-  return said.length > 0 && said.every((says) => says === 'silence') ? 'none' : 'unknown'
+  return results.length > 0 && results.every((result) => result === 'silence') ? 'none' : 'unknown'
 }
 
-function fastestReplies(stats: readonly ProbeStat[]): Map<string, number> {
+function findFastestReplyTimes(stats: readonly ProbeStats[]): Map<string, number> {
   const fastest = new Map<string, number>()
   for (const { of, target, last } of stats) {
     if (of !== 'host' || last?.says !== 'life') continue

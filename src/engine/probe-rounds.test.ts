@@ -1,12 +1,12 @@
 import { getEventListeners } from 'node:events'
 import { describe, expect, test } from 'vitest'
-import type { Probe, ProbeAnswer, ProbeTarget } from '../ports/probe.ts'
-import { ProbeRounds, type RoundTarget } from './probe-rounds.ts'
+import type { Probe, ProbeResult, ProbeTarget } from '../ports/probe.ts'
+import { RoundProber, type RoundTarget } from './probe-rounds.ts'
 import { ManualClock } from './testing/manual-clock.ts'
 
 type Round = Probe['round']
 
-const life = ({ id }: ProbeTarget): ProbeAnswer => ({
+const life = ({ id }: ProbeTarget): ProbeResult => ({
   id,
   says: 'life',
   proves: 'kernel',
@@ -31,12 +31,12 @@ function setUp(bad: Round, pace = 1) {
   const probe = (kind: string, round: Round): Probe => ({ kind, round, close: async () => void closed.push(kind) })
   const clock = Object.assign(new ManualClock(), { pace })
   const probes = { good: probe('good', alive), bad: probe('bad', bad) }
-  return { rounds: new ProbeRounds({ targets: TARGETS, probes, clock, vantage: 'here' }), closed }
+  return { rounds: new RoundProber({ targets: TARGETS, probes, clock, vantage: 'here' }), closed }
 }
 
 const signal = () => new AbortController().signal
 
-async function saysOf(rounds: ProbeRounds, kind: string, hosts?: readonly string[]) {
+async function saysOf(rounds: RoundProber, kind: string, hosts?: readonly string[]) {
   const evidence = await rounds.ask(7, 20, signal(), hosts)
   return evidence.filter(({ channel: name }) => name === kind).map(({ host, says, detail }) => ({ host, says, detail }))
 }

@@ -1,8 +1,8 @@
 import { REFERENCE_PREFIX } from '../core/evidence/observe.ts'
-import type { Evidence, Proof } from '../core/state/features/evidence.ts'
+import type { Evidence, LivenessLevel } from '../core/state/features/evidence.ts'
 import type { Clock } from '../ports/clock.ts'
-import type { ProbeStat } from '../ports/daemon.ts'
-import type { HostProber, Probe, ProbeAnswer, ProbeTarget } from '../ports/probe.ts'
+import type { ProbeStats } from '../ports/daemon.ts'
+import type { HostProber, Probe, ProbeResult, ProbeTarget } from '../ports/probe.ts'
 
 /** One probe of a monitored host or of a reference target. */
 export type RoundTarget = {
@@ -12,15 +12,15 @@ export type RoundTarget = {
   readonly kind: string
   readonly address: string
   readonly settings: unknown
-  readonly proves: Proof
+  readonly proves: LivenessLevel
 }
 
 type Mutable<T> = { -readonly [K in keyof T]: T[K] }
-type MutableProbeStat = Mutable<Omit<ProbeStat, 'last'>> & { last?: Mutable<NonNullable<ProbeStat['last']>> }
+type MutableProbeStat = Mutable<Omit<ProbeStats, 'last'>> & { last?: Mutable<NonNullable<ProbeStats['last']>> }
 
 /** The request and the counters of one target. They are created once and reused in every round. */
 type PreparedTarget = { readonly of: string; readonly asked: ProbeTarget; readonly stat: MutableProbeStat }
-type TargetsOfKind = {
+type ProbeKindGroup = {
   readonly kind: string
   readonly targets: readonly PreparedTarget[]
   readonly asked: readonly ProbeTarget[]
@@ -33,24 +33,24 @@ const DEADLINE_GRACE_MS = 500
  * Probes all targets of a round concurrently, with one call per probe kind, and converts the results into the core's
  * input format.
  */
-export class ProbeRounds implements HostProber {
+export class RoundProber implements HostProber {
   readonly #targets: readonly PreparedTarget[]
-  readonly #targetsByKind: readonly TargetsOfKind[]
+  readonly #targetsByKind: readonly ProbeKindGroup[]
   readonly #probes: Readonly<Record<string, Probe>>
   readonly #clock: Clock
   readonly #instanceName: string
 
-  constructor(parts: {
+  constructor(deps: {
     readonly targets: readonly RoundTarget[]
     readonly probes: Readonly<Record<string, Probe>>
     readonly clock: Clock
     readonly vantage: string
   }) {
-    this.#targets = parts.targets.map(prepareTarget)
+    this.#targets = deps.targets.map(prepareTarget)
     this.#targetsByKind = groupByKind(this.#targets)
-    this.#probes = parts.probes
-    this.#clock = parts.clock
-    this.#instanceName = parts.vantage
+    this.#probes = deps.probes
+    this.#clock = deps.clock
+    this.#instanceName = deps.vantage
   }
 
   async ask(
@@ -59,15 +59,17 @@ export class ProbeRounds implements HostProber {
     signal: AbortSignal,
     hosts?: readonly string[],
   ): Promise<readonly Evidence[]> {
-    const wanted = hosts === undefined ? undefined : new Set(hosts)
-    const kinds =
-      wanted === undefined ? this.#targetsByKind : groupByKind(this.#targets.filter(({ of }) => wanted.has(of)))
-    const evidence = await Promise.all(kinds.map((kind) => this.#probeKind(kind, round, deadlineMs, signal)))
+    const requestedHosts = hosts === undefined ? undefined : new Set(hosts)
+    const groups =
+      requestedHosts === undefined
+        ? this.#targetsByKind
+        : groupByKind(this.#targets.filter(({ of }) => requestedHosts.has(of)))
+    const evidence = await Promise.all(groups.map((kind) => this.#probeKind(kind, round, deadlineMs, signal)))
     // `concat` is used because `flat` is many times slower.
     return ([] as Evidence[]).concat(...evidence)
   }
 
-  stats(): readonly ProbeStat[] {
+  stats(): readonly ProbeStats[] {
     return this.#targets.map(({ stat }) => stat)
   }
 
@@ -76,19 +78,19 @@ export class ProbeRounds implements HostProber {
   }
 
   async #probeKind(
-    { kind, targets, asked }: TargetsOfKind,
+    { kind, targets, asked }: ProbeKindGroup,
     round: number,
     deadlineMs: number,
     signal: AbortSignal,
   ): Promise<Evidence[]> {
     const sentAt = this.#clock.now()
     // Convert to real time, because probes do not follow the simulator's accelerated clock.
-    const answers = await this.#runProbe(kind, asked, deadlineMs / this.#clock.pace, signal)
+    const results = await this.#runProbe(kind, asked, deadlineMs / this.#clock.pace, signal)
     const receivedAt = this.#clock.now()
-    return targets.map(({ of: host, stat }, at): Evidence => {
-      const answer = answers[at] as ProbeAnswer
-      updateCounters(stat, answer, receivedAt)
-      const { says, proves, detail, noSuchName } = answer
+    return targets.map(({ of: host, stat }, index): Evidence => {
+      const result = results[index] as ProbeResult
+      updateCounters(stat, result, receivedAt)
+      const { says, proves, detail, noSuchName } = result
       const { channel } = stat
       const evidence = { host, vantage: this.#instanceName, channel, round, says, proves, sentAt, receivedAt, detail }
       return noSuchName === true ? { ...evidence, noSuchName } : evidence
@@ -104,15 +106,15 @@ export class ProbeRounds implements HostProber {
     targets: readonly ProbeTarget[],
     deadlineMs: number,
     signal: AbortSignal,
-  ): Promise<readonly ProbeAnswer[]> {
-    const giveUp = new AbortController()
-    const abort = () => giveUp.abort()
-    let grace: NodeJS.Timeout | undefined
-    const late = new Promise<ProbeAnswer[]>((resolve) => {
-      const begin = () => {
-        grace = setTimeout(resolve, DEADLINE_GRACE_MS, [])
+  ): Promise<readonly ProbeResult[]> {
+    const deadlineAbort = new AbortController()
+    const abort = () => deadlineAbort.abort()
+    let graceTimer: NodeJS.Timeout | undefined
+    const graceExpired = new Promise<ProbeResult[]>((resolve) => {
+      const startGraceTimer = () => {
+        graceTimer = setTimeout(resolve, DEADLINE_GRACE_MS, [])
       }
-      giveUp.signal.addEventListener('abort', begin, { once: true })
+      deadlineAbort.signal.addEventListener('abort', startGraceTimer, { once: true })
     })
     // The listener is managed by hand, because AbortSignal.any would leak memory on a signal that lives as long as the
     // process.
@@ -121,14 +123,14 @@ export class ProbeRounds implements HostProber {
     const timer = setTimeout(abort, deadlineMs + DEADLINE_GRACE_MS)
     try {
       const probe = this.#probes[kind] as Probe
-      const answers = await Promise.race([probe.round(targets, deadlineMs, giveUp.signal), late])
-      return sortByTargetOrder(targets, answers)
+      const results = await Promise.race([probe.round(targets, deadlineMs, deadlineAbort.signal), graceExpired])
+      return sortByTargetOrder(targets, results)
     } catch (error) {
       const detail = `the probe failed: ${error instanceof Error ? error.message : String(error)}`
-      return targets.map(({ id }) => ({ ...brokenProbe(id), detail }))
+      return targets.map(({ id }) => ({ ...brokenProbeResult(id), detail }))
     } finally {
       clearTimeout(timer)
-      clearTimeout(grace)
+      clearTimeout(graceTimer)
       signal.removeEventListener('abort', abort)
     }
   }
@@ -139,16 +141,16 @@ function prepareTarget(target: RoundTarget): PreparedTarget {
   return { of, asked: { id: `${of}/${name}`, address, settings }, stat: emptyProbeStat(target) }
 }
 
-function groupByKind(all: readonly PreparedTarget[]): TargetsOfKind[] {
-  const byKind = Map.groupBy(all, ({ stat }) => stat.kind)
+function groupByKind(preparedTargets: readonly PreparedTarget[]): ProbeKindGroup[] {
+  const byKind = Map.groupBy(preparedTargets, ({ stat }) => stat.kind)
   return [...byKind].map(([kind, targets]) => ({ kind, targets, asked: targets.map(({ asked }) => asked) }))
 }
 
 /** Returns one result per target, in target order. A probe may return its results in any order or omit some. */
-function sortByTargetOrder(targets: readonly ProbeTarget[], answers: readonly ProbeAnswer[]): readonly ProbeAnswer[] {
-  if (answers.length === targets.length && targets.every(({ id }, at) => answers[at]?.id === id)) return answers
-  const byId = new Map(answers.map((answer) => [answer.id, answer]))
-  return targets.map(({ id }) => byId.get(id) ?? brokenProbe(id))
+function sortByTargetOrder(targets: readonly ProbeTarget[], results: readonly ProbeResult[]): readonly ProbeResult[] {
+  if (results.length === targets.length && targets.every(({ id }, index) => results[index]?.id === id)) return results
+  const byId = new Map(results.map((result) => [result.id, result]))
+  return targets.map(({ id }) => byId.get(id) ?? brokenProbeResult(id))
 }
 
 /**
@@ -157,7 +159,7 @@ function sortByTargetOrder(targets: readonly ProbeTarget[], answers: readonly Pr
  */
 function updateCounters(
   stat: MutableProbeStat,
-  { says, durationMs, detail }: ProbeAnswer,
+  { says, durationMs, detail }: ProbeResult,
   at: Evidence['receivedAt'],
 ): void {
   stat.last ??= { at, says, durationMs, detail }
@@ -170,15 +172,15 @@ function updateCounters(
   else stat.broken += 1
 }
 
-function brokenProbe(id: string): ProbeAnswer {
+function brokenProbeResult(id: string): ProbeResult {
   return { id, says: 'probe-broken', proves: 'none', durationMs: 0, detail: 'the probe did not finish in time' }
 }
 
 function emptyProbeStat({ of, name, kind }: RoundTarget): MutableProbeStat {
-  const reference = of.startsWith(REFERENCE_PREFIX)
+  const isReference = of.startsWith(REFERENCE_PREFIX)
   return {
-    of: reference ? 'reference' : 'host',
-    target: reference ? of.slice(REFERENCE_PREFIX.length) : of,
+    of: isReference ? 'reference' : 'host',
+    target: isReference ? of.slice(REFERENCE_PREFIX.length) : of,
     channel: name,
     kind,
     life: 0,

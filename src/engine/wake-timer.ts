@@ -1,4 +1,4 @@
-import type { At } from '../core/time.ts'
+import type { Instant } from '../core/time.ts'
 import type { Clock } from '../ports/clock.ts'
 
 /** The longest delay that a Node timer supports, rounded down. A longer sleep is split into parts. */
@@ -15,12 +15,12 @@ export class WakeTimer {
     this.#onWake = onWake
   }
 
-  set(at: At | undefined): void {
+  set(at: Instant | undefined): void {
     if (at === undefined) return this.cancel()
-    this.setAfter(Math.max(0, at.monoMs - this.#clock.now().monoMs))
+    this.scheduleIn(Math.max(0, at.monoMs - this.#clock.now().monoMs))
   }
 
-  setAfter(ms: number): void {
+  scheduleIn(ms: number): void {
     this.cancel()
     const sleep = new AbortController()
     this.#sleepAbort = sleep

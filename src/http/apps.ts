@@ -4,10 +4,10 @@ import { orderRequestSchema } from '../api/power.ts'
 import { backupRequest, ROUTES } from '../api/routes.ts'
 import type { Daemon } from '../ports/daemon.ts'
 import { notReplicatedFailure, type PairControl } from '../ports/pair.ts'
-import type { AuthenticatedAppOptions } from './access/guarded-app.ts'
-import { bodyOf, errorResponse, parse, routeResponse } from './answers.ts'
-import { baseApp, lazyApp, limitBody, readablePaths } from './base-app.ts'
+import type { AuthenticatedAppOptions } from './access/authenticated-app.ts'
+import { createBaseApp, lazyApp, limitBody, listGetPaths } from './base-app.ts'
 import type { Metrics } from './metrics/metrics.ts'
+import { errorResponse, parseJsonBody, routeResponse, validateInput } from './responses.ts'
 import { addAlertReadRoutes, addAlertWriteRoutes } from './routes/alerts.ts'
 import { addClusterRoutes, addPveExporterRoute, addRebootRoutes } from './routes/clusters.ts'
 import { addGuestOrderRoutes } from './routes/guest-orders.ts'
@@ -17,22 +17,22 @@ import { addPatchingControlRoutes, addPatchingReadRoutes } from './routes/patchi
 import { addUpdateControlRoutes, addUpdateReadRoutes } from './routes/updates.ts'
 import { addUpsControlRoutes, addUpsReadRoutes } from './routes/ups.ts'
 import { addWhatIfRoutes } from './routes/what-if.ts'
-import { eventsOf, queryOf } from './views/events.ts'
-import { hostReportOf } from './views/hosts.ts'
-import { devicesOf, outletsOf } from './views/power.ts'
-import { problemsOf } from './views/problems.ts'
-import { healthOf, STATUS_EVENT_COUNT, statusOf } from './views/status.ts'
+import { toEventQuery, toEventsView } from './views/events.ts'
+import { buildHostReport } from './views/hosts.ts'
+import { listDeviceViews, listOutletViews } from './views/power.ts'
+import { listProblemViews } from './views/problems.ts'
+import { buildHealthView, buildStatusView, STATUS_EVENT_COUNT } from './views/status.ts'
 
 type AppOptions = {
   readonly daemon: Daemon
   readonly metrics: Metrics
   /** Called with each internal error that caused an HTTP 500 response, so that the error can be logged. */
-  readonly onFault?: (error: unknown) => void
+  readonly onInternalError?: (error: unknown) => void
 }
 
 /** Builds the read-only API, which exposes no secrets and changes nothing. */
-function createReadOnlyApp({ daemon, metrics, onFault }: AppOptions): Hono {
-  const app = baseApp(onFault)
+function createReadOnlyApp({ daemon, metrics, onInternalError }: AppOptions): Hono {
+  const app = createBaseApp(onInternalError)
   addMonitoringRoutes(app, daemon, metrics)
   addReadRoutes(app, daemon)
   addAlertReadRoutes(app, daemon)
@@ -50,41 +50,41 @@ function addMonitoringRoutes(app: Hono, daemon: Daemon, metrics: Metrics): void 
     return context.body(text, 200, { 'content-type': metrics.contentType })
   })
   app.get('/healthz', (context) => {
-    const health = healthOf(daemon)
+    const health = buildHealthView(daemon)
     return routeResponse(context, 'health', health, health.live ? 200 : 503)
   })
   app.get('/readyz', (context) => {
-    const health = healthOf(daemon)
+    const health = buildHealthView(daemon)
     return routeResponse(context, 'health', health, health.live && health.ready ? 200 : 503)
   })
 }
 
 function addReadRoutes(app: Hono, daemon: Daemon): void {
   app.get(ROUTES.status.path, async (context) => {
-    return routeResponse(context, 'status', statusOf(daemon, await recentEvents(daemon)))
+    return routeResponse(context, 'status', buildStatusView(daemon, await readRecentEvents(daemon)))
   })
-  app.get(ROUTES.problems.path, (context) => routeResponse(context, 'problems', { problems: problemsOf(daemon) }))
+  app.get(ROUTES.problems.path, (context) => routeResponse(context, 'problems', { problems: listProblemViews(daemon) }))
   app.get(ROUTES.host.path, (context) => {
     const name = context.req.param('host')
-    const report = hostReportOf(daemon, name)
+    const report = buildHostReport(daemon, name)
     return report === undefined
       ? errorResponse(context, 'no-such-host', `There is no host named ${name}.`)
       : routeResponse(context, 'host', report)
   })
   app.get(ROUTES.events.path, async (context) => {
-    const query = parse(eventsQuery, context.req.query())
+    const query = validateInput(eventsQuery, context.req.query())
     if (!query.ok) return errorResponse(context, 'bad-request', query.sentence)
-    return routeResponse(context, 'events', eventsOf(await daemon.events(queryOf(query.value))))
+    return routeResponse(context, 'events', toEventsView(await daemon.events(toEventQuery(query.value))))
   })
   app.get(ROUTES.outlets.path, (context) => {
     const state = daemon.state()
     const now = daemon.now()
-    return context.json({ outlets: outletsOf(state, now), devices: devicesOf(state, now) })
+    return context.json({ outlets: listOutletViews(state, now), devices: listDeviceViews(state, now) })
   })
-  app.get(ROUTES.health.path, (context) => routeResponse(context, 'health', healthOf(daemon)))
+  app.get(ROUTES.health.path, (context) => routeResponse(context, 'health', buildHealthView(daemon)))
   let document: Promise<object> | undefined
   app.get(ROUTES.openApi.path, async (context) => {
-    document ??= import('../api/openapi.ts').then(({ openApiDocument }) => openApiDocument())
+    document ??= import('../api/openapi.ts').then(({ buildOpenApiDocument }) => buildOpenApiDocument())
     return context.json(await document)
   })
 }
@@ -93,7 +93,7 @@ function addReadRoutes(app: Hono, daemon: Daemon): void {
  * Returns the recent events, or an empty list if the history cannot be read, so that the status still works while the
  * store is broken.
  */
-async function recentEvents(daemon: Daemon) {
+async function readRecentEvents(daemon: Daemon) {
   try {
     return await daemon.events({ limit: STATUS_EVENT_COUNT })
   } catch {
@@ -105,23 +105,27 @@ async function recentEvents(daemon: Daemon) {
  * Builds the app for the TCP port. It serves scrapers and health checks without loading the code of the page or the
  * logins.
  */
-export function tcpApp(parts: AppOptions & AuthenticatedAppOptions): Hono {
-  const reading = createReadOnlyApp(parts)
-  const guarded = lazyApp(async () => (await import('./access/guarded-app.ts')).createAuthenticatedApp(parts, reading))
-  const app = baseApp(parts.onFault)
-  app.on('GET', readablePaths(reading), ({ req, env }) =>
-    parts.access.settings().read === 'login' ? guarded(req.raw, env) : reading.fetch(req.raw, env),
+export function createTcpApp(deps: AppOptions & AuthenticatedAppOptions): Hono {
+  const readOnlyApp = createReadOnlyApp(deps)
+  const authenticatedApp = lazyApp(async () =>
+    (await import('./access/authenticated-app.ts')).createAuthenticatedApp(deps, readOnlyApp),
   )
-  app.all('*', ({ req, env }) => guarded(req.raw, env))
+  const app = createBaseApp(deps.onInternalError)
+  app.on('GET', listGetPaths(readOnlyApp), ({ req, env }) =>
+    deps.access.settings().read === 'login' ? authenticatedApp(req.raw, env) : readOnlyApp.fetch(req.raw, env),
+  )
+  app.all('*', ({ req, env }) => authenticatedApp(req.raw, env))
   return app
 }
 
 /** Builds the app for the Unix socket, which serves every route to any process that can open the socket. */
-export function socketApp(parts: AppOptions & { readonly closing: AbortSignal }): Hono {
-  const { daemon, closing, onFault } = parts
-  const app = createReadOnlyApp(parts)
+export function createSocketApp(deps: AppOptions & { readonly closeSignal: AbortSignal }): Hono {
+  const { daemon, closeSignal, onInternalError } = deps
+  const app = createReadOnlyApp(deps)
   app.use(limitBody)
-  const stream = lazyApp(async () => (await import('./event-stream.ts')).eventStreamApp(daemon, closing, onFault))
+  const stream = lazyApp(async () =>
+    (await import('./event-stream.ts')).createEventStreamApp(daemon, closeSignal, onInternalError),
+  )
   app.get(ROUTES.stream.path, ({ req, env }) => stream(req.raw, env))
   app.get(ROUTES.export.path, (context) => context.json(daemon.exportState()))
   if (daemon.pair !== undefined) restrictRoutesToLeader(app, daemon.pair)
@@ -144,33 +148,33 @@ export function socketApp(parts: AppOptions & { readonly closing: AbortSignal })
  */
 function restrictRoutesToLeader(app: Hono, pair: PairControl): void {
   for (const name of ['silence', 'endSilence', 'disarmNodeWatchdog', 'armNodeWatchdog'] as const) {
-    const { path, noWith } = ROUTES[name]
+    const { path, refusalStatus } = ROUTES[name]
     app.post(path, async (context, next) => {
       // A watchdog instance that cannot find a leader sends notifications itself, so it is also allowed to manage its
       // own silences.
       if ((name === 'silence' || name === 'endSilence') && pair.status().role === 'detached') return next()
       const sentence = pair.refusal()
-      if (sentence !== undefined) return context.json({ ok: false, code: 'not-leader', sentence }, noWith)
+      if (sentence !== undefined) return context.json({ ok: false, code: 'not-leader', sentence }, refusalStatus)
       await next()
-      const copied = context.res.ok ? await pair.permit() : undefined
-      if (copied?.ok === false) context.res = context.json(notReplicatedFailure(copied), noWith)
+      const replication = context.res.ok ? await pair.permit() : undefined
+      if (replication?.ok === false) context.res = context.json(notReplicatedFailure(replication), refusalStatus)
     })
   }
 }
 
 function addWriteRoutes(app: Hono, daemon: Daemon): void {
   app.post(ROUTES.orders.path, async (context) => {
-    const body = await bodyOf(context, orderRequestSchema)
+    const body = await parseJsonBody(context, orderRequestSchema)
     if (!body.ok) return errorResponse(context, 'bad-request', body.sentence)
-    const answer = await daemon.order(body.value)
-    return routeResponse(context, 'orders', answer, answer.ok ? 200 : ROUTES.orders.noWith)
+    const result = await daemon.order(body.value)
+    return routeResponse(context, 'orders', result, result.ok ? 200 : ROUTES.orders.refusalStatus)
   })
   app.post(ROUTES.reload.path, async (context) => {
-    const answer = await daemon.reload()
-    return context.json(answer, answer.ok ? 200 : ROUTES.reload.noWith)
+    const result = await daemon.reload()
+    return context.json(result, result.ok ? 200 : ROUTES.reload.refusalStatus)
   })
   app.post(ROUTES.backup.path, async (context) => {
-    const body = await bodyOf(context, backupRequest)
+    const body = await parseJsonBody(context, backupRequest)
     if (!body.ok) return errorResponse(context, 'bad-request', body.sentence)
     const { file } = body.value
     const outcome = await daemon.backup(file)

@@ -1,12 +1,12 @@
 import { type Context, Hono } from 'hono'
 import { bodyLimit } from 'hono/body-limit'
-import { bodyTooLarge, errorResponse } from './answers.ts'
+import { bodyTooLargeMessage, errorResponse } from './responses.ts'
 
 /**
  * Returns an app that has the common headers and error handling, but no routes. `onFault` is called with each error
  * that caused an HTTP 500 response.
  */
-export function baseApp(onFault?: (error: unknown) => void): Hono {
+export function createBaseApp(onFault?: (error: unknown) => void): Hono {
   const app = new Hono()
   app.use(async (context, next) => {
     await next()
@@ -31,11 +31,11 @@ export const limitBody = bodyLimit({
   maxSize: MAX_BODY_BYTES,
   onError: (context) => {
     const bytes = Number(context.req.header('content-length'))
-    return errorResponse(context, 'too-large', `${bodyTooLarge(bytes || undefined, MAX_BODY_BYTES)}.`)
+    return errorResponse(context, 'too-large', `${bodyTooLargeMessage(bytes || undefined, MAX_BODY_BYTES)}.`)
   },
 })
 
-export function readablePaths(app: Hono): string[] {
+export function listGetPaths(app: Hono): string[] {
   return app.routes.filter(({ method }) => method === 'GET').map(({ path }) => path)
 }
 

@@ -32,23 +32,24 @@ export async function httpsServerFactory(
   return { ok: true, create }
 }
 
-function watchCertificate(server: HttpsServer, files: TlsFiles, first: KeyPair, onNotice: NoticeCallback): void {
-  let inUse = first
-  let reported: string | undefined
+function watchCertificate(server: HttpsServer, files: TlsFiles, initialPair: KeyPair, onNotice: NoticeCallback): void {
+  let activePair = initialPair
+  let lastError: string | undefined
   let isReading = false
   const timer = setInterval(async () => {
     // Only one read runs at a time. If the file system hangs, further reads would pile up and occupy the worker threads
     // that probes need.
     if (isReading) return
     isReading = true
-    const read = await readKeyPair(files, inUse)
+    const read = await readKeyPair(files, activePair)
     isReading = false
-    if (read.ok && read.pair !== inUse) {
-      inUse = read.pair
-      server.setSecureContext(inUse)
+    if (read.ok && read.pair !== activePair) {
+      activePair = read.pair
+      server.setSecureContext(activePair)
     }
-    if (!read.ok && read.sentence !== reported) onNotice?.(`${read.sentence} The previous certificate is still in use.`)
-    reported = read.ok ? undefined : read.sentence
+    if (!read.ok && read.sentence !== lastError)
+      onNotice?.(`${read.sentence} The previous certificate is still in use.`)
+    lastError = read.ok ? undefined : read.sentence
   }, CERTIFICATE_CHECK_MS)
   server.once('close', () => clearInterval(timer))
 }
@@ -56,12 +57,12 @@ function watchCertificate(server: HttpsServer, files: TlsFiles, first: KeyPair, 
 /** Reads and validates the certificate and its key. Returns `known` itself if the files have not changed. */
 async function readKeyPair(
   { certificateFile, keyFile }: TlsFiles,
-  known?: KeyPair,
+  currentPair?: KeyPair,
 ): Promise<Result<{ pair: KeyPair }, CertificateFailure>> {
-  const unusable = (why: string) => failure('certificate-unusable', `http.tls cannot be used: ${why}.`)
+  const unusable = (reason: string) => failure('certificate-unusable', `http.tls cannot be used: ${reason}.`)
   try {
     const pair = { cert: await readFile(certificateFile, 'utf8'), key: await readFile(keyFile, 'utf8') }
-    if (pair.cert === known?.cert && pair.key === known.key) return { ok: true, pair: known }
+    if (pair.cert === currentPair?.cert && pair.key === currentPair.key) return { ok: true, pair: currentPair }
     if (!new X509Certificate(pair.cert).checkPrivateKey(createPrivateKey(pair.key))) {
       return unusable(`the key in ${keyFile} does not match the certificate in ${certificateFile}`)
     }

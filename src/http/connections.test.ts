@@ -6,18 +6,18 @@ import { FakeAlerting, fakeGate, HOOK_TOKEN } from '../../test/faces/fake-alerti
 import { FakeDaemon } from '../../test/faces/fake-daemon.ts'
 import { RawConnection } from '../../test/faces/raw-http.ts'
 import { call, startTestServer, type TestServer, until } from '../../test/faces/serving.ts'
-import { Connections, MAX_CONNECTIONS } from './connections.ts'
+import { ConnectionLimiter, MAX_CONNECTIONS } from './connections.ts'
 
 /** A fake server whose connections, requests and responses are driven by the test. */
 class Crowd {
   readonly server = new EventEmitter()
-  readonly said: string[] = []
+  readonly messages: string[] = []
   nowMs = 0
 
   constructor() {
-    new Connections(this.server as Server, {
-      kindOf: ({ url }) => (url === '/hooks/generic' ? 'brings' : 'reads'),
-      onNotice: (sentence) => this.said.push(sentence),
+    new ConnectionLimiter(this.server as Server, {
+      classifyRequest: ({ url }) => (url === '/hooks/generic' ? 'brings' : 'reads'),
+      onNotice: (sentence) => this.messages.push(sentence),
       nowMs: () => this.nowMs,
     })
   }
@@ -76,17 +76,17 @@ describe('when many connections are open', () => {
     const crowd = new Crowd()
     crowd.server.emit('error', Object.assign(new Error(), { syscall: 'listen', code: 'EADDRINUSE' }))
     crowd.server.emit('error', Object.assign(new Error(), { syscall: 'accept', code: 'EMFILE' }))
-    expect(crowd.said).toEqual(['Cannot accept new connections (EMFILE); 0 currently open.'])
+    expect(crowd.messages).toEqual(['Cannot accept new connections (EMFILE); 0 currently open.'])
   })
 
   it('the client with the most connections is logged once a minute', () => {
     const crowd = new Crowd()
     crowd.come('10.0.0.9')
     crowd.many(2 * MAX_CONNECTIONS)
-    expect(crowd.said).toEqual([expect.stringMatching(/512 of them from 10\.0\.0\.5; the limit is 512.*\(1 since/)])
+    expect(crowd.messages).toEqual([expect.stringMatching(/512 of them from 10\.0\.0\.5; the limit is 512.*\(1 since/)])
     crowd.nowMs = 60_000
     crowd.come()
-    expect(crowd.said).toHaveLength(2)
+    expect(crowd.messages).toHaveLength(2)
   })
 })
 

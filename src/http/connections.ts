@@ -17,14 +17,14 @@ const FIRST_REQUEST_GRACE_MS = 1_000
 const STALLED_REQUEST_MS = 10_000
 const WARNING_INTERVAL_MS = 60_000
 
-export type ConnectionRules = {
+export type ConnectionLimiterOptions = {
   /** Called with a warning to log, at most once a minute. */
   readonly onNotice?: ((sentence: string) => void) | undefined
   /**
    * Classifies a request for eviction when all connections are busy. Reads are dropped before hook deliveries, and
    * long-running requests are never dropped.
    */
-  readonly kindOf: (incoming: IncomingMessage) => 'reads' | 'brings' | 'takes-its-time'
+  readonly classifyRequest: (incoming: IncomingMessage) => 'reads' | 'brings' | 'takes-its-time'
   readonly nowMs?: () => number
 }
 
@@ -32,8 +32,8 @@ export type ConnectionRules = {
  * Limits the number of open connections by closing the one that has been idle longest. If new connections were simply
  * refused at the limit, a few hundred idle ones could block health checks and incoming alerts.
  */
-export class Connections {
-  readonly #rules: ConnectionRules
+export class ConnectionLimiter {
+  readonly #options: ConnectionLimiterOptions
   readonly #nowMs: () => number
   /** The time at which each idle connection started waiting for a request, oldest first. */
   readonly #idleSince = new Map<Socket, number>()
@@ -44,9 +44,9 @@ export class Connections {
   #evictedCount = 0
   #lastWarningMs = Number.NEGATIVE_INFINITY
 
-  constructor(server: Server, rules: ConnectionRules) {
-    this.#rules = rules
-    this.#nowMs = rules.nowMs ?? (() => performance.now())
+  constructor(server: Server, options: ConnectionLimiterOptions) {
+    this.#options = options
+    this.#nowMs = options.nowMs ?? (() => performance.now())
     server.on('connection', (socket) => this.#onConnection(socket))
     server.on('secureConnection', (socket: Socket) => this.#onSecureConnection(socket))
     server.on('request', (incoming, outgoing) => this.#onRequest(incoming, outgoing))
@@ -55,8 +55,8 @@ export class Connections {
 
   /** Reports whether an error response can be written to the socket without corrupting one that has already started. */
   canSendError(socket: Socket): boolean {
-    const answers = this.#openConnections.get(socket)
-    return answers !== undefined && [...answers].every(({ headersSent }) => !headersSent)
+    const responses = this.#openConnections.get(socket)
+    return responses !== undefined && [...responses].every(({ headersSent }) => !headersSent)
   }
 
   /** Closes every connection. Node's `closeAllConnections` misses those that have not finished a TLS handshake. */
@@ -66,9 +66,11 @@ export class Connections {
 
   /** After a TLS handshake, requests arrive on a new socket, which replaces the underlying TCP socket. */
   #onSecureConnection(socket: Socket): void {
-    const ends = ['remotePort', 'remoteAddress', 'localAddress'] as const
-    const below = [...this.#idleSince.keys()].find((each) => ends.every((end) => each[end] === socket[end]))
-    if (below !== undefined) this.#untrack(below)
+    const addressFields = ['remotePort', 'remoteAddress', 'localAddress'] as const
+    const tcpSocket = [...this.#idleSince.keys()].find((candidate) =>
+      addressFields.every((field) => candidate[field] === socket[field]),
+    )
+    if (tcpSocket !== undefined) this.#untrack(tcpSocket)
     this.#onConnection(socket)
   }
 
@@ -90,15 +92,15 @@ export class Connections {
 
   #onRequest(incoming: IncomingMessage, outgoing: ServerResponse): void {
     const { socket } = incoming
-    const answers = this.#openConnections.get(socket)
-    if (answers === undefined) return
-    answers.add(outgoing)
+    const responses = this.#openConnections.get(socket)
+    if (responses === undefined) return
+    responses.add(outgoing)
     this.#idleSince.delete(socket)
-    const kind = this.#rules.kindOf(incoming)
+    const kind = this.#options.classifyRequest(incoming)
     if (kind !== 'takes-its-time') this.#busySince[kind].set(socket, this.#nowMs())
     outgoing.once('close', () => {
-      answers.delete(outgoing)
-      if (answers.size > 0 || !this.#openConnections.has(socket)) return
+      responses.delete(outgoing)
+      if (responses.size > 0 || !this.#openConnections.has(socket)) return
       this.#busySince.reads.delete(socket)
       this.#busySince.brings.delete(socket)
       this.#idleSince.set(socket, this.#nowMs())
@@ -116,10 +118,10 @@ export class Connections {
 
   /** Closes the oldest connection in `from` if it has been waiting since `sinceMs` or earlier. */
   #evictOldest(from: ReadonlyMap<Socket, number>, sinceMs: number): boolean {
-    const [longest] = from
-    if (longest === undefined || longest[1] > sinceMs) return false
-    this.#untrack(longest[0])
-    this.#evict(longest[0])
+    const [oldest] = from
+    if (oldest === undefined || oldest[1] > sinceMs) return false
+    this.#untrack(oldest[0])
+    this.#evict(oldest[0])
     return true
   }
 
@@ -137,9 +139,9 @@ export class Connections {
 
   #warnAboutEvictions(nowMs: number): void {
     if (this.#evictedCount === 0 || nowMs - this.#lastWarningMs < WARNING_INTERVAL_MS) return
-    const [from, held] = this.#busiestClient()
-    this.#rules.onNotice?.(
-      `${this.#openConnections.size} connections are open at once, ${held} of them from ${from}; the limit is ${MAX_CONNECTIONS}. ` +
+    const [from, connectionCount] = this.#busiestClient()
+    this.#options.onNotice?.(
+      `${this.#openConnections.size} connections are open at once, ${connectionCount} of them from ${from}; the limit is ${MAX_CONNECTIONS}. ` +
         `The connections that have been idle longest are being closed to make room (${this.#evictedCount} since the last warning). ` +
         'A client at that address is probably not closing its connections.',
     )
@@ -152,17 +154,17 @@ export class Connections {
     const nowMs = this.#nowMs()
     if (syscall !== 'accept' || nowMs - this.#lastWarningMs < WARNING_INTERVAL_MS) return
     this.#lastWarningMs = nowMs
-    this.#rules.onNotice?.(
+    this.#options.onNotice?.(
       `Cannot accept new connections (${code ?? message}); ${this.#openConnections.size} currently open.`,
     )
   }
 
   #busiestClient(): readonly [string, number] {
-    const held = new Map<string, number>()
+    const connectionCount = new Map<string, number>()
     for (const { remoteAddress = 'local programs' } of this.#openConnections.keys()) {
-      held.set(remoteAddress, (held.get(remoteAddress) ?? 0) + 1)
+      connectionCount.set(remoteAddress, (connectionCount.get(remoteAddress) ?? 0) + 1)
     }
-    return [...held].sort(([, one], [, other]) => other - one)[0] ?? ['nobody', 0]
+    return [...connectionCount].sort(([, a], [, b]) => b - a)[0] ?? ['nobody', 0]
   }
 }
 
@@ -182,7 +184,7 @@ const DEFAULT_CLIENT_ERROR = ['400 Bad Request', 'This is not an HTTP/1.1 reques
  * Responds to malformed requests with an explanation. Node would send a bare status that does not say what was too
  * large.
  */
-export function answerClientErrors(server: Server, connections: Connections): void {
+export function handleClientErrors(server: Server, connections: ConnectionLimiter): void {
   server.on('clientError', (error: NodeJS.ErrnoException, stream) => {
     const socket = stream as Socket
     // A client that sent nothing gets no response, and an error cannot be sent in the middle of another response.

@@ -8,7 +8,7 @@ import { Hono } from 'hono'
 import { afterEach, beforeEach, describe, expect, it } from 'vitest'
 import { FakeDaemon } from '../../test/faces/fake-daemon.ts'
 import { call, startTestServer, type TestServer } from '../../test/faces/serving.ts'
-import { apiError } from '../api/errors.ts'
+import { apiErrorSchema } from '../api/errors.ts'
 import { closeServer, listenSocket, MAX_SOCKET_PATH_BYTES } from './listen.ts'
 import { serveHttp } from './serve.ts'
 
@@ -65,7 +65,7 @@ describe('the control socket', () => {
   ])('the control socket rejects %s', async (_, body) => {
     const answer = await call(served.socketPath, 'POST', '/api/v1/orders', body)
     expect(answer.status).toBe(400)
-    expect(apiError.parse(answer.body).error.code).toBe('bad-request')
+    expect(apiErrorSchema.parse(answer.body).error.code).toBe('bad-request')
     expect(served.daemon.orders).toEqual([])
   })
 

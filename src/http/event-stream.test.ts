@@ -1,7 +1,7 @@
 import { type ClientRequest, type IncomingMessage, request } from 'node:http'
 import { afterEach, beforeEach, describe, expect, it } from 'vitest'
 import { call, startTestServer, type TestServer, until } from '../../test/faces/serving.ts'
-import { event } from '../api/events.ts'
+import { eventSchema } from '../api/events.ts'
 
 let served: TestServer
 const open: ClientRequest[] = []
@@ -33,7 +33,7 @@ async function follow(query = ''): Promise<{ seen: string[]; ids: (number | unde
     for (const frame of frames) {
       const data = frame.split('\n').find((line) => line.startsWith('data: '))
       if (data === undefined) continue
-      const one = event.parse(JSON.parse(data.slice(6)))
+      const one = eventSchema.parse(JSON.parse(data.slice(6)))
       seen.push(one.sentence)
       ids.push(one.id)
     }

@@ -6,39 +6,39 @@ import { withBothNames } from '../api/former-names.ts'
 import { ROUTES } from '../api/routes.ts'
 import type { Event } from '../core/state/types.ts'
 import type { Daemon, StoredEvent } from '../ports/daemon.ts'
-import { errorResponse, parse } from './answers.ts'
-import { baseApp } from './base-app.ts'
-import { eventFrame, streamEvents } from './server-sent-events.ts'
-import { eventOf } from './views/events.ts'
+import { createBaseApp } from './base-app.ts'
+import { errorResponse, validateInput } from './responses.ts'
+import { formatEventFrame, streamEvents } from './server-sent-events.ts'
+import { toEventView } from './views/events.ts'
 
 type Query = z.output<typeof streamQuery>
 
 /** The interval between keep-alive comments on an idle stream, which let either side notice that the other is gone. */
-const HEARTBEAT_MS = 15_000
+const KEEP_ALIVE_INTERVAL_MS = 15_000
 const MAX_STREAMS = 64
 
 /** Serves the stream of events. The open streams end when `closing` aborts. */
-export function eventStreamApp(daemon: Daemon, closing: AbortSignal, onFault?: (error: unknown) => void): Hono {
-  const open = new Set<EventTail>()
+export function createEventStreamApp(daemon: Daemon, closing: AbortSignal, onFault?: (error: unknown) => void): Hono {
+  const openStreams = new Set<EventTail>()
   closing.addEventListener('abort', () => {
-    for (const tail of open) tail.close()
+    for (const tail of openStreams) tail.close()
   })
-  return baseApp(onFault).get(ROUTES.stream.path, (context) => {
-    const query = parse(streamQuery, context.req.query())
+  return createBaseApp(onFault).get(ROUTES.stream.path, (context) => {
+    const query = validateInput(streamQuery, context.req.query())
     if (!query.ok) return errorResponse(context, 'bad-request', query.sentence)
     if (closing.aborted) return errorResponse(context, 'unavailable', 'The watchdog is stopping.')
-    if (open.size >= MAX_STREAMS) {
+    if (openStreams.size >= MAX_STREAMS) {
       const sentence = `${MAX_STREAMS} event streams are open, which is the limit. Close one and try again.`
       return errorResponse(context, 'too-many-streams', sentence)
     }
     return streamEvents(context, (out) => {
       const tail = new EventTail(daemon, query.value.after)
-      const heartbeat = setInterval(() => out.writableEnded || out.write(': alive\n\n'), HEARTBEAT_MS)
-      open.add(tail)
+      const keepAliveTimer = setInterval(() => out.writableEnded || out.write(': alive\n\n'), KEEP_ALIVE_INTERVAL_MS)
+      openStreams.add(tail)
       finished(out, () => {
-        clearInterval(heartbeat)
+        clearInterval(keepAliveTimer)
         tail.close()
-        open.delete(tail)
+        openStreams.delete(tail)
       })
       void writeEvents(tail, query.value, out)
         .catch(onFault ?? (() => {}))
@@ -50,19 +50,19 @@ export function eventStreamApp(daemon: Daemon, closing: AbortSignal, onFault?: (
 async function writeEvents(tail: EventTail, query: Query, out: Writable): Promise<void> {
   // This comment line is sent immediately, so that the client knows that its subscription is active.
   out.write(': following\n\n')
-  for await (const next of tail) {
-    if (!matchesQuery(next, query)) continue
-    const event = withBothNames('stream', eventOf(next))
-    await new Promise((written) => out.write(eventFrame(event, event.id), written))
+  for await (const streamedEvent of tail) {
+    if (!matchesQuery(streamedEvent, query)) continue
+    const event = withBothNames('stream', toEventView(streamedEvent))
+    await new Promise((resolve) => out.write(formatEventFrame(event, event.id), resolve))
   }
 }
 
-function matchesQuery(next: Event, query: Query): boolean {
+function matchesQuery(event: Event, query: Query): boolean {
   const operation = query.operation ?? query.intent
   return (
-    (query.host === undefined || next.host === query.host) &&
-    (query.code === undefined || next.code === query.code) &&
-    (operation === undefined || next.operation === operation)
+    (query.host === undefined || event.host === query.host) &&
+    (query.code === undefined || event.code === query.code) &&
+    (operation === undefined || event.operation === operation)
   )
 }
 
@@ -146,7 +146,7 @@ class EventTail implements AsyncIterable<StreamedEvent> {
   }
 
   #markIfUnseen(event: Event): boolean {
-    const key = keyOf(event)
+    const key = eventKey(event)
     if (this.#seenKeys.has(key)) return false
     this.#seenKeys.add(key)
     if (this.#seenKeys.size > MAX_SEEN_KEYS) this.#seenKeys.delete(this.#seenKeys.values().next().value as string)
@@ -154,6 +154,6 @@ class EventTail implements AsyncIterable<StreamedEvent> {
   }
 }
 
-function keyOf({ at, code, host, outlet, sentence }: Event): string {
+function eventKey({ at, code, host, outlet, sentence }: Event): string {
   return [at.bootId, at.monoMs, code, host, outlet, sentence].join('\n')
 }

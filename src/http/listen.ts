@@ -7,7 +7,7 @@ import type { Hono } from 'hono'
 import type { CodedFailure, Result } from '../core/result.ts'
 import { failure } from '../core/result.ts'
 import type { CreateServer, TlsFiles } from './certificate.ts'
-import { answerClientErrors, type ConnectionRules, Connections } from './connections.ts'
+import { ConnectionLimiter, type ConnectionLimiterOptions, handleClientErrors } from './connections.ts'
 
 export type ListenFailureCode =
   | 'port-in-use'
@@ -36,25 +36,28 @@ const IDLE_SWEEP_INTERVAL_MS = 20
 /** Handles a request and returns true, or returns false to pass it on to the app. */
 export type RawHandler = (incoming: IncomingMessage, outgoing: ServerResponse) => boolean
 
-const CONNECTIONS_BY_SERVER = new WeakMap<Server, Connections>()
+const CONNECTIONS_BY_SERVER = new WeakMap<Server, ConnectionLimiter>()
 
 function createAppServer(
   app: Hono,
-  rules: ConnectionRules,
-  first: RawHandler = () => false,
+  rules: ConnectionLimiterOptions,
+  rawHandler: RawHandler = () => false,
   create: CreateServer = createServer,
 ): Server {
-  const before = (_: unknown, rest: RequestListener): Server =>
+  const createWithRawHandler = (_: unknown, appListener: RequestListener): Server =>
     create({ connectionsCheckingInterval: TIMEOUT_CHECK_INTERVAL_MS }, (incoming, outgoing) => {
-      if (!first(incoming, outgoing)) rest(incoming, outgoing)
+      if (!rawHandler(incoming, outgoing)) appListener(incoming, outgoing)
     })
-  const server = createAdaptorServer({ fetch: app.fetch, createServer: before as typeof createServer }) as Server
+  const server = createAdaptorServer({
+    fetch: app.fetch,
+    createServer: createWithRawHandler as typeof createServer,
+  }) as Server
   server.headersTimeout = HEADERS_TIMEOUT_MS
   server.requestTimeout = REQUEST_TIMEOUT_MS
   server.keepAliveTimeout = KEEP_ALIVE_MS
-  const connections = new Connections(server, rules)
+  const connections = new ConnectionLimiter(server, rules)
   CONNECTIONS_BY_SERVER.set(server, connections)
-  answerClientErrors(server, connections)
+  handleClientErrors(server, connections)
   return server
 }
 
@@ -78,16 +81,16 @@ export function waitUntilListening(
  */
 export function closeServer(server: Server): Promise<void> {
   return new Promise((resolve) => {
-    const cut = setTimeout(() => {
+    const forceCloseTimer = setTimeout(() => {
       server.closeAllConnections()
       CONNECTIONS_BY_SERVER.get(server)?.closeAll()
     }, CLOSE_GRACE_MS)
     // Idle connections are closed repeatedly, because a keep-alive connection only becomes idle when its current
     // response has ended.
-    const sweep = setInterval(() => server.closeIdleConnections(), IDLE_SWEEP_INTERVAL_MS)
+    const sweepTimer = setInterval(() => server.closeIdleConnections(), IDLE_SWEEP_INTERVAL_MS)
     server.close(() => {
-      clearTimeout(cut)
-      clearInterval(sweep)
+      clearTimeout(forceCloseTimer)
+      clearInterval(sweepTimer)
       resolve()
     })
     server.closeIdleConnections()
@@ -99,7 +102,7 @@ export type TcpOptions = {
   /** The address to bind. The default is all IPv6 and IPv4 addresses. */
   readonly host?: string | undefined
   readonly tls?: TlsFiles
-  readonly rules: ConnectionRules
+  readonly rules: ConnectionLimiterOptions
   /** This handler sees each request before the app does. */
   readonly first: RawHandler
 }
@@ -159,11 +162,11 @@ export async function listenSocket(
         `choose a state directory with a shorter path than ${path.replace(/\/[^/]*$/, '')}.`,
     )
   }
-  const inTheWay = await removeStaleSocket(path)
-  if (inTheWay !== undefined) return inTheWay
+  const cleanupFailure = await removeStaleSocket(path)
+  if (cleanupFailure !== undefined) return cleanupFailure
   // Connections on the control socket are never closed as stalled, because commands and event streams may run for a
   // long time.
-  const server = createAppServer(app, { onNotice, kindOf: () => 'takes-its-time' })
+  const server = createAppServer(app, { onNotice, classifyRequest: () => 'takes-its-time' })
   const error = await waitUntilListening(server, () => bind(server, path))
   if (error !== undefined) return socketFailure(path, error)
   try {
@@ -199,13 +202,14 @@ async function removeStaleSocket(path: string): Promise<ServerListenResult | und
       `${path} exists and is not a socket. Move or rename it, because the control socket needs this path.`,
     )
   }
-  const knock = await probeSocket(path)
-  if (knock === 'ENOENT') return undefined
-  if (knock !== 'ECONNREFUSED') {
-    const why = knock === undefined ? 'another process is listening on it' : `it could not be checked (${knock})`
+  const probeError = await probeSocket(path)
+  if (probeError === 'ENOENT') return undefined
+  if (probeError !== 'ECONNREFUSED') {
+    const reason =
+      probeError === undefined ? 'another process is listening on it' : `it could not be checked (${probeError})`
     return failure(
       'socket-in-use',
-      `The control socket ${path} is in use: ${why}. Each watchdog needs its own state directory.`,
+      `The control socket ${path} is in use: ${reason}. Each watchdog needs its own state directory.`,
     )
   }
   try {

@@ -18,14 +18,14 @@ export class MetricText {
     this.lines(`# HELP ${name} ${escapeHelp(help)}\n# TYPE ${name} ${type}\n`)
   }
 
-  /** Writes one sample. `labels` comes from `labelText`, and callers can reuse it for several samples. */
+  /** Writes one sample. `labels` comes from `formatLabels`, and callers can reuse it for several samples. */
   sample(name: string, labels: string, value: number | boolean): void {
-    this.lines(`${name}${labels} ${typeof value === 'number' ? numberText(value) : value ? '1' : '0'}\n`)
+    this.lines(`${name}${labels} ${typeof value === 'number' ? formatSampleValue(value) : value ? '1' : '0'}\n`)
   }
 
   /** Appends text that consists of complete lines. */
-  lines(ready: string): void {
-    this.#pendingText += ready
+  lines(text: string): void {
+    this.#pendingText += text
     if (this.#pendingText.length >= CHUNK_LENGTH) this.#flush()
   }
 
@@ -46,7 +46,7 @@ export class MetricText {
 }
 
 /** Formats labels, such as `{id="qemu/100",state="started"}`. Returns an empty string if there are none. */
-export function labelText(labels: Readonly<Record<string, string>>): string {
+export function formatLabels(labels: Readonly<Record<string, string>>): string {
   let text = ''
   for (const name in labels) {
     text += `${text === '' ? '' : ','}${name}="${escapeLabel(labels[name] ?? '')}"`
@@ -56,7 +56,7 @@ export function labelText(labels: Readonly<Record<string, string>>): string {
   return text === '' ? '' : ['{', text, '}'].join('')
 }
 
-export function numberText(value: number): string {
+export function formatSampleValue(value: number): string {
   if (Number.isFinite(value)) return String(value)
   if (Number.isNaN(value)) return 'NaN'
   return value > 0 ? '+Inf' : '-Inf'
@@ -66,9 +66,11 @@ const LABEL_ESCAPE_PATTERN = /[\\"\n]/
 const ESCAPES: Readonly<Record<string, string>> = { '\\': '\\\\', '"': '\\"', '\n': '\\n' }
 
 function escapeLabel(value: string): string {
-  return LABEL_ESCAPE_PATTERN.test(value) ? value.replaceAll(/[\\"\n]/g, (each) => ESCAPES[each] ?? each) : value
+  return LABEL_ESCAPE_PATTERN.test(value)
+    ? value.replaceAll(/[\\"\n]/g, (character) => ESCAPES[character] ?? character)
+    : value
 }
 
 function escapeHelp(help: string): string {
-  return help.replaceAll(/[\\\n]/g, (each) => ESCAPES[each] ?? each)
+  return help.replaceAll(/[\\\n]/g, (character) => ESCAPES[character] ?? character)
 }

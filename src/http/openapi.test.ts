@@ -7,12 +7,12 @@ import { alertingWithProblems } from '../../test/faces/alert-situation.ts'
 import { call, startTestServer, type TestServer } from '../../test/faces/serving.ts'
 import { powerCyclingState } from '../../test/faces/situation.ts'
 import { FORMER_FIELDS } from '../api/former-names.ts'
-import { HOOKS } from '../api/hooks.ts'
-import { openApiDocument } from '../api/openapi.ts'
+import { HOOK_ROUTES } from '../api/hooks.ts'
+import { buildOpenApiDocument } from '../api/openapi.ts'
 import { ROUTES } from '../api/routes.ts'
-import { createAuthenticatedApp } from './access/guarded-app.ts'
-import { socketApp } from './apps.ts'
-import { baseApp } from './base-app.ts'
+import { createAuthenticatedApp } from './access/authenticated-app.ts'
+import { createSocketApp } from './apps.ts'
+import { createBaseApp } from './base-app.ts'
 import { createMetrics } from './metrics/metrics.ts'
 
 let served: TestServer
@@ -21,7 +21,7 @@ beforeEach(async () => {
 })
 afterEach(() => served.close())
 
-const document = JSON.parse(JSON.stringify(openApiDocument()))
+const document = JSON.parse(JSON.stringify(buildOpenApiDocument()))
 const read = (path: string) => readFileSync(new URL(`../../docs/${path}`, import.meta.url), 'utf8')
 const operations = Object.entries<Record<string, { operationId: string }>>(document.paths).flatMap(([path, methods]) =>
   Object.entries(methods).map(([method, operation]) => ({ path, method, ...operation })),
@@ -48,12 +48,12 @@ test('the document is valid OpenAPI 3.1, and its references resolve', async () =
 test('the document lists exactly the routes that the socket, the port and the hooks serve', async () => {
   const { daemon, access } = served
   const metrics = createMetrics(daemon)
-  const closing = new AbortController().signal
-  const control = socketApp({ daemon, metrics, closing })
-  const port = await createAuthenticatedApp({ daemon, access, control, closing }, baseApp())
+  const closeSignal = new AbortController().signal
+  const control = createSocketApp({ daemon, metrics, closeSignal })
+  const port = await createAuthenticatedApp({ daemon, access, control, closeSignal }, createBaseApp())
   metrics.close()
   // The wildcard routes are middleware, the page's files and its private routes.
-  const routes = [...control.routes, ...port.routes, ...Object.values(HOOKS)]
+  const routes = [...control.routes, ...port.routes, ...Object.values(HOOK_ROUTES)]
     .filter(({ path }) => !path.includes('*'))
     .flatMap(({ method, path }) => method.split(' or ').map((one) => `${one.toLowerCase()} ${path}`))
   const listed = operations.map(({ method, path }) => `${method} ${path.replace(/\{(\w+)\}/g, ':$1')}`)

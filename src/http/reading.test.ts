@@ -2,11 +2,11 @@ import { connect } from 'node:net'
 import { afterAll, beforeAll, describe, expect, it } from 'vitest'
 import { startTestServer, type TestServer } from '../../test/faces/serving.ts'
 import { powerCyclingState } from '../../test/faces/situation.ts'
-import { apiError } from '../api/errors.ts'
-import { events } from '../api/events.ts'
+import { apiErrorSchema } from '../api/errors.ts'
+import { eventListSchema } from '../api/events.ts'
 import { withBothNames } from '../api/former-names.ts'
-import { outlets } from '../api/power.ts'
-import { health, hostReport, status } from '../api/status.ts'
+import { outletsResponse } from '../api/power.ts'
+import { healthSchema, hostReportSchema, statusResponse } from '../api/status.ts'
 
 let served: TestServer
 beforeAll(async () => {
@@ -21,11 +21,11 @@ describe('the read-only API', () => {
     served.daemon.current = powerCyclingState()
     served.daemon.report('host-down', 'pve2 is dead by all its probes.', { host: 'pve2', guards: ['storm'] })
     const cases = [
-      ['/api/v1/status', status, 'status'],
-      ['/api/v1/hosts/pve2', hostReport, 'host'],
-      ['/api/v1/events', events, 'events'],
-      ['/api/v1/outlets', outlets, 'outlets'],
-      ['/api/v1/health', health, 'health'],
+      ['/api/v1/status', statusResponse, 'status'],
+      ['/api/v1/hosts/pve2', hostReportSchema, 'host'],
+      ['/api/v1/events', eventListSchema, 'events'],
+      ['/api/v1/outlets', outletsResponse, 'outlets'],
+      ['/api/v1/health', healthSchema, 'health'],
     ] as const
     for (const [path, schema, route] of cases) {
       const answer = await get(path)
@@ -37,7 +37,7 @@ describe('the read-only API', () => {
   })
 
   it('the API shows a power operation with its countdown', async () => {
-    const body = status.parse(await (await get('/api/v1/status')).json())
+    const body = statusResponse.parse(await (await get('/api/v1/status')).json())
     const [operation] = body.operations
     expect(operation).toMatchObject({ target: 'pve2', barrier: 'holding', holdEnds: { inMs: 7 * 60_000 } })
     expect(operation?.legs).toMatchObject([
@@ -50,12 +50,12 @@ describe('the read-only API', () => {
 
   it('the API filters events and explains an invalid query', async () => {
     served.daemon.report('host-up', 'pve1 answers.', { host: 'pve1' })
-    const some = events.parse(await (await get('/api/v1/events?host=pve1&limit=5')).json())
+    const some = eventListSchema.parse(await (await get('/api/v1/events?host=pve1&limit=5')).json())
     expect(some.events.map(({ code }) => code)).toEqual(['host-up'])
     for (const query of ['limit=0', 'limit=x', 'since=yesterday', 'nonsense=1', 'after=-1']) {
       const answer = await get(`/api/v1/events?${query}`)
       expect(answer.status, query).toBe(400)
-      const { error } = apiError.parse(await answer.json())
+      const { error } = apiErrorSchema.parse(await answer.json())
       expect(error.code).toBe('bad-request')
       expect(error.sentence).toMatch(/limit|since|nonsense|after/)
     }
@@ -65,7 +65,7 @@ describe('the read-only API', () => {
     for (const name of ['pve9', '..%2f..%2fetc', '%00', '__proto__', 'constructor']) {
       const answer = await get(`/api/v1/hosts/${name}`)
       expect(answer.status, name).toBe(404)
-      expect(apiError.parse(await answer.json()).error.code).toBe('no-such-host')
+      expect(apiErrorSchema.parse(await answer.json()).error.code).toBe('no-such-host')
     }
   })
 
@@ -73,14 +73,14 @@ describe('the read-only API', () => {
     for (const path of ['/nothing', '/api/v1', '/api/v1/export', '/api/v1/events/stream', '/api/v1/hosts/']) {
       const answer = await get(path)
       expect(answer.status, path).toBe(404)
-      expect(apiError.parse(await answer.json()).error.code).toBe('not-found')
+      expect(apiErrorSchema.parse(await answer.json()).error.code).toBe('not-found')
     }
     for (const method of ['POST', 'PUT', 'DELETE', 'PATCH', 'OPTIONS']) {
       for (const path of ['/api/v1/backup', '/api/v1/status']) {
         const answer = await get(path, { method })
         expect(answer.status, `${method} ${path}`).toBe(405)
         expect(answer.headers.get('allow')).toBe('GET, HEAD')
-        expect(apiError.parse(await answer.json()).error.code).toBe('method-not-allowed')
+        expect(apiErrorSchema.parse(await answer.json()).error.code).toBe('method-not-allowed')
       }
     }
     expect(served.daemon.orders).toEqual([])
@@ -97,7 +97,7 @@ describe('the read-only API', () => {
     for (const path of ['/healthz', '/readyz']) {
       const answer = await get(path)
       expect(answer.status, path).toBe(503)
-      expect(health.parse(await answer.json()).reasons).toEqual(['The loop is 95 s late.'])
+      expect(healthSchema.parse(await answer.json()).reasons).toEqual(['The loop is 95 s late.'])
     }
     expect((await get('/api/v1/health')).status).toBe(200)
     served.daemon.wrong = { ready: false, reasons: ['No round is done yet.'] }
@@ -146,7 +146,7 @@ describe('the read-only API', () => {
     served.daemon.events = () => {
       throw new Error('database disk image is malformed')
     }
-    const body = status.parse(await (await get('/api/v1/status')).json())
+    const body = statusResponse.parse(await (await get('/api/v1/status')).json())
     expect(body.events).toEqual([])
     served.daemon.events = real
   })

@@ -4,9 +4,9 @@ import type { CodedFailure, Result } from '../core/result.ts'
 import type { Access } from '../ports/access.ts'
 import type { WebhookAuth } from '../ports/alerting.ts'
 import type { Daemon } from '../ports/daemon.ts'
-import { socketApp, tcpApp } from './apps.ts'
+import { createSocketApp, createTcpApp } from './apps.ts'
 import type { TlsFiles } from './certificate.ts'
-import type { ConnectionRules } from './connections.ts'
+import type { ConnectionLimiterOptions } from './connections.ts'
 import { isHookRequest, serveHooks } from './hooks/serve-hooks.ts'
 import { closeServer, type ListenFailureCode, listenSocket, listenTcp } from './listen.ts'
 import { createMetrics } from './metrics/metrics.ts'
@@ -29,7 +29,7 @@ export type HttpOptions = {
    */
   readonly hooks?: () => WebhookAuth
   /** Called with each internal error that caused an HTTP 500 response. */
-  readonly onFault?: (error: unknown) => void
+  readonly onInternalError?: (error: unknown) => void
   /** Called with a log message when a client is rejected or prevents others from being served. */
   readonly onNotice?: (sentence: string) => void
 }
@@ -52,27 +52,35 @@ export type HttpServers = {
 const HOOKS_DISABLED: WebhookAuth = { maxBodyBytes: 0 }
 
 export async function serveHttp(options: HttpOptions): Promise<HttpServers> {
-  const { daemon, socketPath, port, host, tls, access, onFault, onNotice } = options
+  const { daemon, socketPath, port, host, tls, access, onInternalError, onNotice } = options
   const metrics = createMetrics(daemon)
   const closing = new AbortController()
-  const onSocket = socketApp({ daemon, metrics, closing: closing.signal, onFault })
-  const onPort = tcpApp({ daemon, metrics, access, control: onSocket, closing: closing.signal, onFault })
-  const hooks = serveHooks({ daemon, gate: options.hooks ?? (() => HOOKS_DISABLED), onFault, onNotice })
+  const controlApp = createSocketApp({ daemon, metrics, closeSignal: closing.signal, onInternalError })
+  const portApp = createTcpApp({
+    daemon,
+    metrics,
+    access,
+    control: controlApp,
+    closeSignal: closing.signal,
+    onInternalError,
+  })
+  const hooks = serveHooks({ daemon, gate: options.hooks ?? (() => HOOKS_DISABLED), onInternalError, onNotice })
   const servers: Server[] = []
 
-  const kindOf: ConnectionRules['kindOf'] = (incoming) => (isHookRequest(incoming) ? 'brings' : 'reads')
+  const classifyRequest: ConnectionLimiterOptions['classifyRequest'] = (incoming) =>
+    isHookRequest(incoming) ? 'brings' : 'reads'
   const tryTcp = async (): Promise<ListenResult<{ readonly port: number }>> => {
-    const tcp = await listenTcp(onPort, { port, host, tls, rules: { onNotice, kindOf }, first: hooks })
+    const tcp = await listenTcp(portApp, { port, host, tls, rules: { onNotice, classifyRequest }, first: hooks })
     if (!tcp.ok) return tcp
     servers.push(tcp.server)
     if (closing.signal.aborted) await closeServer(tcp.server)
     return { ok: true, port: (tcp.server.address() as AddressInfo | null)?.port ?? port }
   }
-  const control = await listenSocket(onSocket, socketPath, onNotice)
-  if (control.ok) servers.push(control.server)
+  const socketResult = await listenSocket(controlApp, socketPath, onNotice)
+  if (socketResult.ok) servers.push(socketResult.server)
   let tcp = await tryTcp()
   return {
-    socket: control.ok ? { ok: true, path: socketPath } : control,
+    socket: socketResult.ok ? { ok: true, path: socketPath } : socketResult,
     tcp: () => tcp,
     retryTcp: async () => {
       if (!tcp.ok && !closing.signal.aborted) tcp = await tryTcp()

@@ -12,16 +12,16 @@ const HEADERS = {
 }
 
 /**
- * Starts a stream of server-sent events. `follow` writes directly to Node's response, so that it can detect a stalled
+ * Starts a stream of server-sent events. `subscribe` writes directly to Node's response, so that it can detect a stalled
  * client.
  */
-export function streamEvents(context: Context, follow: (out: Writable) => void): Response {
+export function streamEvents(context: Context, subscribe: (out: Writable) => void): Response {
   const { incoming, outgoing } = context.env as HttpBindings
   if (incoming.method === 'HEAD') return context.body(null, 200, HEADERS)
-  follow(outgoing.writeHead(200, HEADERS))
+  subscribe(outgoing.writeHead(200, HEADERS))
   return RESPONSE_ALREADY_SENT
 }
 
-export function eventFrame(data: object, id?: number): string {
+export function formatEventFrame(data: object, id?: number): string {
   return `data: ${JSON.stringify(data)}\n${id === undefined ? '' : `id: ${id}\n`}\n`
 }

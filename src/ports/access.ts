@@ -41,10 +41,10 @@ export type LoginFailure = CodedFailure<'unauthorized' | 'too-many-logins' | 'un
 export type OpenIdFailure = CodedFailure<'not-configured' | 'unreachable' | 'refused' | 'no-role'>
 
 export interface LoginManager {
-  ways(): { readonly password: boolean; readonly openId?: { readonly label: string } }
-  identify(shown: Credentials): AuthenticationResult
+  loginMethods(): { readonly password: boolean; readonly openId?: { readonly label: string } }
+  identify(credentials: Credentials): AuthenticationResult
   /** Reports whether the request carries the secret of the configured proxy. */
-  isFromProxy(shown: Credentials): boolean
+  isFromProxy(credentials: Credentials): boolean
   /** Checks a password and starts a session. Failed attempts are counted per `source` address. */
   logIn(name: string, password: string, source: string): Promise<Result<NewSession, LoginFailure>>
   logOut(session: string): Result

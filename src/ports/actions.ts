@@ -1,5 +1,5 @@
+import type { HoldTarget } from '../core/actions/hold-rules.ts'
 import type { ActionPurpose } from '../core/actions/holds.ts'
-import type { HoldTarget } from '../core/actions/holds-rules.ts'
 import type { ActionResult, ClusterAction, PlanAction } from '../core/state/features/cluster-actions.ts'
 import type { WatchdogDevice } from '../core/state/features/guests.ts'
 import type { HostAction } from '../core/state/features/update-host.ts'

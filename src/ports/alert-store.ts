@@ -40,7 +40,7 @@ export type WithoutId<Row extends { readonly id: number }> = Omit<Row, 'id'>
 export interface AlertRows {
   /** Returns inbox rows, oldest first. */
   inbox(limit: number): readonly InboxRow[]
-  removeInbox(ids: readonly number[]): void
+  removeInboxRows(ids: readonly number[]): void
 
   /** Returns the firing incident with this fingerprint. There is at most one. */
   firingIncident(fingerprint: string): Incident | undefined
@@ -50,15 +50,15 @@ export interface AlertRows {
   /** Returns one page of firing incidents in ID order. The dispatcher uses it at startup to fill its cache. */
   firingIncidents(afterId: number, limit: number): readonly Incident[]
   /** Returns the watchdog's own firing incidents about this host or device. */
-  ownIncidentsAbout(about: { readonly host?: string; readonly device?: string }): readonly Incident[]
+  findWatchdogIncidents(subject: { readonly host?: string; readonly device?: string }): readonly Incident[]
   mutedIncidents(afterId: number, limit: number): readonly Incident[]
   /**
    * Returns the incidents that are due for a reminder: firing, already notified, and neither acknowledged nor muted.
    */
-  remindersDue(nowMs: number, limit: number): readonly Incident[]
+  incidentsDueForReminder(nowMs: number, limit: number): readonly Incident[]
   insertIncident(incident: WithoutId<Incident>): Incident
   updateIncident(incident: Incident): void
-  addTimeline(entries: readonly TimelineEntry[]): void
+  addTimelineEntries(entries: readonly TimelineEntry[]): void
   /** Returns the newest `limit` timeline entries, oldest first. */
   timeline(incident: number, limit: number): readonly TimelineEntry[]
   /** Returns the number of firing incidents that this incident inhibits. */
@@ -74,13 +74,13 @@ export interface AlertRows {
    */
   hold(event: WithoutId<HeldEvent>): void
   /** Returns all events of every group that has a due event. The most urgent and oldest group comes first. */
-  dueHeld(nowMs: number, limit: number): readonly HeldEvent[]
-  removeHeld(ids: readonly number[]): void
+  dueHeldEvents(nowMs: number, limit: number): readonly HeldEvent[]
+  removeHeldEvents(ids: readonly number[]): void
   /**
    * Reports whether an alert event with this key is buffered for this receiver or has already been routed to the
    * receiver.
    */
-  knowsEvent(receiver: string, key: string): boolean
+  hasReceiverEvent(receiver: string, key: string): boolean
 
   insertNotification(notification: WithoutId<Notification>, events: readonly AlertEvent[]): Notification
   updateNotification(notification: Notification): void
@@ -88,7 +88,7 @@ export interface AlertRows {
   notificationEvents(id: number): readonly AlertEvent[]
   /** Returns the open notifications whose next escalation step is due. */
   dueNotifications(nowMs: number, limit: number): readonly Notification[]
-  openNotificationsOf(incident: number): readonly Notification[]
+  listOpenNotifications(incident: number): readonly Notification[]
 
   /**
    * Queues a delivery, skipping alert events whose key has already been queued for the channel. The keys of `reminder`
@@ -97,7 +97,7 @@ export interface AlertRows {
   insertDelivery(delivery: WithoutId<Delivery>, events: readonly AlertEvent[]): Delivery | undefined
   updateDelivery(delivery: Delivery): void
   deliveries(ids: readonly number[]): readonly Delivery[]
-  deliveriesOf(notification: number): readonly Delivery[]
+  listNotificationDeliveries(notification: number): readonly Delivery[]
   deliveryEvents(id: number): readonly AlertEvent[]
   /** Returns the next due delivery of a channel: the one with the lowest priority number, then the oldest. */
   nextDelivery(channel: string, nowMs: number): Delivery | undefined
@@ -107,35 +107,40 @@ export interface AlertRows {
    * Requeues the deliveries that were being sent when the previous process ended, and makes them due now. Returns their
    * number.
    */
-  requeueSending(nowMs: number): number
+  requeueInFlightDeliveries(nowMs: number): number
   /** Returns the channel's queued deliveries, other than `except`, that contain events of these incidents. */
-  queuedAbout(channel: string, incidents: readonly number[], except: number, limit: number): readonly Delivery[]
+  queuedDeliveriesForIncidents(
+    channel: string,
+    incidents: readonly number[],
+    excludedId: number,
+    limit: number,
+  ): readonly Delivery[]
   /**
-   * Removes the events of these incidents from a queued delivery and returns the number of events left. `into` is the
-   * ID of the delivery that now carries the removed events. If `into` is omitted, `keyState` reports those events as
+   * Removes the events of these incidents from a queued delivery and returns the number of events left. `targetDelivery` is the
+   * ID of the delivery that now carries the removed events. If `targetDelivery` is omitted, `getEventDeliveryState` reports those events as
    * `unknown`.
    */
-  removeDeliveryEvents(delivery: number, incidents: readonly number[], into?: number): number
+  removeDeliveryEvents(delivery: number, incidents: readonly number[], targetDelivery?: number): number
   /** Returns the queued deliveries that have expired. */
   expiredDeliveries(nowMs: number, limit: number): readonly Delivery[]
   /**
    * Returns the state of the delivery that carries the alert event with this key on a channel, or `dropped` if the
    * event was sent by other means. Returns undefined if the event was never routed to the channel.
    */
-  keyOn(channel: string, key: string): Delivery['state'] | undefined
+  getChannelDeliveryState(channel: string, key: string): Delivery['state'] | undefined
   /**
    * Returns the delivery state of the alert event with this key across all channels. The state is `delivered` as soon
    * as any channel has delivered the event.
    */
-  keyState(key: string): 'delivered' | 'held' | 'unknown'
+  getEventDeliveryState(key: string): 'delivered' | 'held' | 'unknown'
 
   /**
    * Returns a reference to the message that was posted to the channel about an incident, along with all incidents in
    * that message.
    */
-  messageOf(channel: string, incident: number): PostedMessage | undefined
+  findPostedMessage(channel: string, incident: number): PostedMessage | undefined
   putMessage(channel: string, ref: string, incidents: readonly number[], nowMs: number): void
-  forgetMessage(channel: string, ref: string): void
+  removeMessage(channel: string, ref: string): void
 
   keep(kind: RecordKind, key: string, value: unknown): void
   kept(kind: RecordKind): readonly (readonly [string, unknown])[]
@@ -152,7 +157,7 @@ export interface AlertRows {
    * Resets any due time that is implausibly far in the future to the current time, so that a wrong clock cannot delay
    * alerts.
    */
-  clampDue(nowMs: number, max: DueTimeLimits): void
+  clampDueTimes(nowMs: number, limits: DueTimeLimits): void
 }
 
 /** The maximum time, in milliseconds, by which each kind of due time can legitimately be ahead of the current time. */
@@ -219,5 +224,5 @@ export interface AlertStore {
   /** Returns the number of inbox rows that have not been dispatched yet. */
   inboxSize(): number
   /** Returns the creation times of the oldest pending items, for the health check. */
-  oldestWaiting(): OldestPendingTimes
+  oldestPendingTimes(): OldestPendingTimes
 }

@@ -3,7 +3,7 @@ import type { ChannelQueue, DeliveryQuery, IncidentQuery } from './alert-store.t
 import type { CommitOutcome } from './journal.ts'
 import type { EventDeliveryState } from './relay-peer.ts'
 
-export type AlertAnswer = { readonly ok: boolean; readonly code: string; readonly sentence: string }
+export type AlertingResponse = { readonly ok: boolean; readonly code: string; readonly sentence: string }
 
 export type IncidentDetail = {
   readonly incident: Incident
@@ -39,11 +39,11 @@ export type DrillReport = {
 }
 
 /**
- * The status of one server of a channel that sends every alert to several servers. `awaySinceMs` is a wall clock time.
+ * The status of one server of a channel that sends every alert to several servers. `unreachableSinceMs` is a wall clock time.
  */
 export type ServerStatus = {
   readonly name: string
-  readonly awaySinceMs?: number
+  readonly unreachableSinceMs?: number
   readonly trouble?: { readonly code: string; readonly sentence: string }
 }
 
@@ -89,7 +89,7 @@ export type AlertingStatus = {
   readonly firing: Readonly<Record<string, number>>
   readonly drill?: DrillReport
   /** The start time of the last delivery test that succeeded on every channel. */
-  readonly drillOkMs?: number
+  readonly lastSuccessfulDrillMs?: number
   readonly drillDueMs?: number
   readonly heartbeatsOut: readonly OutgoingHeartbeatStatus[]
   readonly heartbeatsIn: readonly IncomingHeartbeatStatus[]
@@ -113,19 +113,19 @@ export interface Alerting {
   formerGuests?(): Readonly<Record<string, readonly string[]>>
   show(id: number): IncidentDetail | undefined
   deliveries(query: DeliveryQuery): readonly Delivery[]
-  acknowledge(id: number, by: string, comment: string): AlertAnswer
+  acknowledge(id: number, by: string, comment: string): AlertingResponse
   silences(): readonly Silence[]
-  silence(request: SilenceRequest): AlertAnswer & { readonly id?: number }
-  endSilence(id: number, by: string): AlertAnswer
+  silence(request: SilenceRequest): AlertingResponse & { readonly id?: number }
+  endSilence(id: number, by: string): AlertingResponse
   /** Requeues dead letters: those with the given IDs, those of one channel, or all of them. */
-  replay(which: { readonly ids?: readonly number[]; readonly channel?: string }, by: string): AlertAnswer
+  replay(filter: { readonly ids?: readonly number[]; readonly channel?: string }, by: string): AlertingResponse
   /** Sends a test message through one channel or all of them, and resolves once every channel has a result. */
   test(channel: string | undefined): Promise<readonly ChannelTestResult[]>
   drill(channel: string | undefined): Promise<DrillReport>
   /** Stores alerts that arrived through a webhook. Resolves after the commit. */
   accept(incoming: readonly InboxItem[]): Promise<CommitOutcome>
   /** Records an incoming heartbeat. The code is `unknown` if no heartbeat with this name is expected. */
-  heartbeat(name: string, beat: IncomingHeartbeat): Promise<AlertAnswer>
+  heartbeat(name: string, heartbeat: IncomingHeartbeat): Promise<AlertingResponse>
   /**
    * Returns the delivery state of the alert events with these keys. It answers queries from the second watchdog
    * instance, which relays the same alerts.
@@ -135,7 +135,7 @@ export interface Alerting {
    * Counts a webhook response for the metrics. The result is `accepted`, `unauthorized`, `invalid`, `too-large` or
    * `unavailable`.
    */
-  countHook(hook: string, result: string): void
+  countWebhookResult(hook: string, result: string): void
 }
 
 /**
@@ -144,7 +144,7 @@ export interface Alerting {
 export type WebhookAuth = {
   /** Verifies a webhook token. Undefined if webhooks are not configured. */
   readonly check?: (authorization: string | undefined, query: string | undefined) => boolean
-  readonly relayCheck?: (authorization: string | undefined) => boolean
+  readonly checkRelay?: (authorization: string | undefined) => boolean
   /** Verifies the token of a heartbeat sender that has a token of its own. */
   readonly checkHeartbeat?: (name: string, authorization: string | undefined, query: string | undefined) => boolean
   readonly maxBodyBytes: number
@@ -156,12 +156,12 @@ export type WebhookAuth = {
  */
 export interface HeartbeatReceiver {
   /** Records a heartbeat. Returns undefined if no heartbeat with this name is expected. */
-  take(name: string, beat: IncomingHeartbeat, atWallMs: number): AlertAnswer | undefined
+  take(name: string, heartbeat: IncomingHeartbeat, atWallMs: number): AlertingResponse | undefined
   /**
    * Reports whether an alert serves as a heartbeat, as Alertmanager's `Watchdog` does. Such an alert is recorded as a
    * heartbeat and is not forwarded.
    */
-  takesAlert(update: AlertUpdate, atWallMs: number): boolean
+  consumeHeartbeatAlert(update: AlertUpdate, atWallMs: number): boolean
   status(): readonly IncomingHeartbeatStatus[]
 }
 

@@ -96,13 +96,18 @@ export interface ClusterWatch {
    * Fetches a guest's current configuration and the tasks that ran on its node since `sinceS` (seconds on the node's
    * clock).
    */
-  lookAtGuest(guest: string, node: string, sinceS: number, signal?: AbortSignal): Promise<ApiOutcome<PreStartReading>>
+  inspectGuest(guest: string, node: string, sinceS: number, signal?: AbortSignal): Promise<ApiOutcome<PreStartReading>>
 
   /**
    * Fetches whatever currently prevents a guest from being migrated. Calls with the same `batch` read the HA rules only
    * once.
    */
-  mobility(guest: string, node: string, signal?: AbortSignal, batch?: object): Promise<ApiOutcome<MigrationConstraints>>
+  migrationConstraints(
+    guest: string,
+    node: string,
+    signal?: AbortSignal,
+    batch?: object,
+  ): Promise<ApiOutcome<MigrationConstraints>>
   /**
    * Fetches the current status of a node's storages. If the node has no API endpoint configured, the request goes
    * through another node.

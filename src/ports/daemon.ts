@@ -4,8 +4,8 @@ import type { ProtectionGap } from '../core/protection.ts'
 import type { CodedFailure, Result } from '../core/result.ts'
 import type { ProbeOutcome, Verdict } from '../core/state/features/evidence.ts'
 import type { Event, OperatorRequest, State } from '../core/state/types.ts'
-import type { At } from '../core/time.ts'
-import type { WhatIf } from '../core/what-if/types.ts'
+import type { Instant } from '../core/time.ts'
+import type { WhatIfResult } from '../core/what-if/types.ts'
 import type { Alerting, ReportedHealth } from './alerting.ts'
 import type { CheckData } from './check-source.ts'
 import type { ClusterWatch } from './cluster.ts'
@@ -15,8 +15,8 @@ import type { HostArchiveSource } from './host-archive.ts'
 import type { NodeWatchdogs } from './node-watchdog.ts'
 import type { PairControl } from './pair.ts'
 import type { Patching, PatchRuns } from './patching.ts'
-import type { RebootsAnswer } from './reboots.ts'
-import type { OrderAnswer, UpdatesControl } from './updates.ts'
+import type { RebootListResult } from './reboots.ts'
+import type { OrderResponse, UpdatesControl } from './updates.ts'
 import type { UpsControl } from './ups.ts'
 
 /** The operations that the HTTP API, the command line and the web page use on the running watchdog. */
@@ -32,7 +32,7 @@ export interface Daemon {
   readonly pair?: PairControl
   /** Returns an immutable snapshot of the whole state as of the last commit. */
   state(): State
-  now(): At
+  now(): Instant
   /**
    * Explains the current assessment of one host and what the watchdog will do next. Returns undefined if the host is
    * not monitored.
@@ -43,12 +43,12 @@ export interface Daemon {
    * Submits an operator's request to the decision logic, and resolves with the response once the resulting changes are
    * committed. Never rejects.
    */
-  order(order: OperatorRequest): Promise<OrderAnswer>
+  order(order: OperatorRequest): Promise<OrderResponse>
   health(): DaemonHealth
   /** Returns the health status that outgoing heartbeats report. Undefined if nothing needs it. */
   proof?(): ReportedHealth
   /** Returns one entry for each probe of each host and reference, and one for the loopback self-test. */
-  probeStats(): readonly ProbeStat[]
+  probeStats(): readonly ProbeStats[]
   /** Returns the last container image check, or undefined if none has run or no images are configured. */
   images?(): ImageCheck | undefined
   /** Returns the monitored Proxmox clusters. Undefined if none is configured. */
@@ -59,7 +59,7 @@ export interface Daemon {
    * Explains why a Proxmox node rebooted, for all known reboots or for one (-1 is the newest). `node` is a node name,
    * `CLUSTER/NODE` or a host name. Undefined if no cluster is configured.
    */
-  reboots?(node: string, boot?: number): Promise<RebootsAnswer>
+  reboots?(node: string, boot?: number): Promise<RebootListResult>
   /**
    * Checks for conditions that could reset a node, for what the next failure would affect, and for the dependencies of
    * alerting. The audit fetches fresh data and never rejects.
@@ -69,7 +69,7 @@ export interface Daemon {
    * Predicts the effects of a failure of the given host. If no host is given, it returns a prediction for every host,
    * with the most severe first. The list is empty for an unknown host.
    */
-  whatIf?(request: WhatIfRequest): Promise<readonly WhatIf[]>
+  whatIf?(request: WhatIfRequest): Promise<readonly WhatIfResult[]>
   /** Returns the service that Ansible uses while it patches guests. It is loaded on the first call. */
   patching?(): Promise<Patching>
   patchRuns?(): PatchRuns
@@ -83,7 +83,7 @@ export interface Daemon {
   /** Returns the controls for rolling updates, or undefined if those are not configured. */
   updates?(): UpdatesControl | undefined
   /** Reloads the configuration, as SIGHUP does. If the new configuration is rejected, the old one stays in effect. */
-  reload(): Promise<ReloadAnswer>
+  reload(): Promise<ReloadResult>
   /** Returns the parts of the set-up that are still missing. */
   protectionGaps?(): readonly ProtectionGap[]
   /** Writes a consistent copy of the store to `file`, an absolute path that must not exist yet. */
@@ -102,7 +102,7 @@ export type WhatIfRequest = { readonly host?: string; readonly fresh: boolean }
 
 export type DaemonInfo = {
   readonly version: string
-  readonly startedAt: At
+  readonly startedAt: Instant
   readonly pid: number
   /** The source of the configuration: an absolute path, or `environment`. */
   readonly configuration: string
@@ -119,7 +119,7 @@ export type HostExplanation = {
    */
   readonly guards: readonly { readonly code: string; readonly holds: boolean; readonly sentence: string }[]
   /** The watchdog's next action for this host, and its time if known. */
-  readonly next: { readonly sentence: string; readonly at?: At }
+  readonly next: { readonly sentence: string; readonly at?: Instant }
 }
 
 /** An event with its `id`, which increases by one for each event and is never reused. */
@@ -150,14 +150,14 @@ export type DaemonHealth = {
   readonly reasons: readonly string[]
   /** How late the last round of probes started, in milliseconds. */
   readonly loopLagMs: number
-  readonly lastRoundAt?: At
+  readonly lastRoundAt?: Instant
   readonly rounds: number
   /** The number of probe rounds that started late or were skipped. */
   readonly lateRounds: number
 }
 
 /** The counters of one probe since the process started. */
-export type ProbeStat = {
+export type ProbeStats = {
   readonly of: 'host' | 'reference' | 'canary'
   /** The name of the host or reference, or `loopback` for the self-test. */
   readonly target: string
@@ -166,7 +166,7 @@ export type ProbeStat = {
   /** The kind of the probe, such as `icmp` or `https`. */
   readonly kind: string
   readonly last?: {
-    readonly at: At
+    readonly at: Instant
     readonly says: ProbeOutcome
     readonly durationMs: number
     readonly detail: string
@@ -183,7 +183,7 @@ export type ProbeStat = {
 export type ReplyStatus = 'all' | 'some' | 'none' | 'unknown'
 
 /** The measurements of one host in one round. `answerMs` is the response time of the fastest probe. */
-export type HostSample = { readonly at: At; readonly answerMs?: number; readonly watts?: number }
+export type HostSample = { readonly at: Instant; readonly answerMs?: number; readonly watts?: number }
 
 /** Returns the recent history of a host, oldest first. The lists are empty for a host that is not monitored. */
 export interface HostHistorySource {
@@ -191,7 +191,7 @@ export interface HostHistorySource {
   samples(host: string): readonly HostSample[]
 }
 
-export type ReloadAnswer = {
+export type ReloadResult = {
   readonly ok: boolean
   readonly sentence: string
   /** The changed configuration sections that are now in effect. */

@@ -1,6 +1,6 @@
 import type { Hold } from '../core/codes.ts'
 import type { GuestOrder } from '../core/guests/orders.ts'
-import type { OrderAnswer } from './updates.ts'
+import type { OrderResponse } from './updates.ts'
 
 /** `guest` is an ID such as `qemu/100`, and `cluster` is the name of its cluster in the configuration. */
 export type GuestOrderRequest = { readonly cluster: string; readonly guest: string }
@@ -10,5 +10,5 @@ export interface GuestOrders {
   /** Reads the guest's state again, and returns the reason why the order would be refused now, if any. */
   refusal(order: GuestOrder, request: GuestOrderRequest): Promise<Hold | undefined>
   /** Carries out the order unless it is refused, and resolves once the result is known. */
-  run(order: GuestOrder, request: GuestOrderRequest & { readonly by: string }): Promise<OrderAnswer>
+  run(order: GuestOrder, request: GuestOrderRequest & { readonly by: string }): Promise<OrderResponse>
 }

@@ -12,8 +12,8 @@ import type {
  * Identifies a guest by name, by number or by an ID such as `qemu/100`. `cluster` is needed only if guests in several
  * clusters match.
  */
-export type GuestName = { readonly guest: string; readonly cluster?: string }
-export type GuestCommandRequest = GuestName & { readonly by: string }
+export type GuestSelector = { readonly guest: string; readonly cluster?: string }
+export type GuestCommandRequest = GuestSelector & { readonly by: string }
 
 export type GuestWatchdogResult<T> = Result<{ value: T }, CodedFailure<'no-such-target' | 'refused' | 'unavailable'>>
 
@@ -40,12 +40,12 @@ export type GuestResets = { readonly cluster: string; readonly guest: string; re
 export interface GuestWatchdogs {
   resets(): readonly GuestResets[]
   /** Fetches the current status, which takes several seconds. */
-  status(name: GuestName): Promise<GuestWatchdogResult<GuestWatchdogStatus>>
+  status(name: GuestSelector): Promise<GuestWatchdogResult<GuestWatchdogStatus>>
   enable(
     order: GuestCommandRequest & { readonly action?: WatchdogAction; readonly inside: boolean },
   ): Promise<GuestWatchdogResult<GuestWatchdogStatus>>
   disable(order: GuestCommandRequest): Promise<GuestWatchdogResult<GuestWatchdogStatus>>
   /** Starts a hang test and resolves once the guest is hung. `confirm` must be the guest's name. */
   test(order: GuestCommandRequest & { readonly confirm: string }): Promise<GuestWatchdogResult<GuestWatchdogTest>>
-  lastTest(name: GuestName): GuestWatchdogResult<GuestWatchdogTest>
+  lastTest(name: GuestSelector): GuestWatchdogResult<GuestWatchdogTest>
 }

@@ -32,7 +32,7 @@ export interface HeartbeatDriver<Settings = unknown> {
   /** The driver's settings, excluding `name`, `type` and `every`, which are common to all heartbeats. */
   readonly schema: SettingsSchema<Settings>
   /** The number of heartbeats to send per configured period. It defaults to 1. */
-  readonly callsAPeriod?: number
+  readonly heartbeatsPerPeriod?: number
   /** The service's rate limit. It defaults to the strictest limit of all supported services. */
   readonly maxPerMinute?: number
   /** Loads the HTTP client and creates the sender, without sending anything or reading any secret. */

@@ -12,7 +12,7 @@ export interface Journal {
   /** Writes the persistent changes, the events and the new inbox alerts in one transaction. */
   commit(changes: readonly Change[], events: readonly Event[], incoming?: readonly InboxItem[]): CommitOutcome
   /** Uses preallocated disk space to save rows that `commit` failed to write, so that the next `load` includes them. */
-  reserve?(changes: readonly Change[]): CommitOutcome
+  commitToReserve?(changes: readonly Change[]): CommitOutcome
   close(): void
 }
 
@@ -51,5 +51,5 @@ export interface Breadcrumbs {
    * Returns the records of outlets that were switched off, and the names of any unreadable files, which are left in
    * place.
    */
-  list(): { readonly marks: readonly Breadcrumb[]; readonly unreadable: readonly string[] }
+  list(): { readonly breadcrumbs: readonly Breadcrumb[]; readonly unreadable: readonly string[] }
 }

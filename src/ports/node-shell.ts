@@ -17,10 +17,10 @@ export type ShellFailureCode =
   | 'failed'
   | 'malformed-answer'
 
-/** If `mayHaveHappened` is true, the command may have run, and the caller must check the node's state. */
+/** If `mayHaveRun` is true, the command may have run, and the caller must check the node's state. */
 export type ShellFailure = Failure<{
   code: ShellFailureCode
-  mayHaveHappened: boolean
+  mayHaveRun: boolean
 }>
 
 /**
@@ -35,5 +35,5 @@ export interface NodeShell {
   readonly cluster: string
   /** Reports whether shell access is configured for the node. */
   reaches(node: string): boolean
-  look(node: string, signal?: AbortSignal): Promise<Result<{ facts: NodeWatchdogFacts }, ShellFailure>>
+  inspect(node: string, signal?: AbortSignal): Promise<Result<{ facts: NodeWatchdogFacts }, ShellFailure>>
 }

@@ -1,13 +1,13 @@
 import type { AuditFinding, NodeFacts } from '../core/audit/types.ts'
 import type { DisarmRow } from '../core/state/features/disarm.ts'
-import type { At } from '../core/time.ts'
+import type { Instant } from '../core/time.ts'
 
-export type NodeWatchdogAnswer = { readonly ok: boolean; readonly code: string; readonly sentence: string }
+export type NodeWatchdogResponse = { readonly ok: boolean; readonly code: string; readonly sentence: string }
 
 /** `cluster` may be omitted if only one cluster has a node with this name. */
-export type NodeName = { readonly cluster?: string; readonly node: string }
+export type NodeSelector = { readonly cluster?: string; readonly node: string }
 
-export type DisarmRequest = NodeName & {
+export type DisarmRequest = NodeSelector & {
   readonly by: string
   readonly reason?: string
   /** How long the watchdog stays disarmed. If it is undefined, there is no time limit. */
@@ -22,7 +22,7 @@ export type NodeWatchdogProgress = {
   /** True while the operation is still in progress. */
   readonly working: boolean
   /** The steps so far, oldest first, with consecutive IDs. */
-  readonly steps: readonly { readonly id: number; readonly at: At; readonly sentence: string }[]
+  readonly steps: readonly { readonly id: number; readonly at: Instant; readonly sentence: string }[]
 }
 
 export type NodeWatchdogStatus = NodeWatchdogProgress & {
@@ -37,16 +37,16 @@ export type NodeWatchdogStatus = NodeWatchdogProgress & {
 export interface NodeWatchdogs {
   rows(): readonly DisarmRow[]
   /** Fetches the current status, which takes several seconds. Returns undefined if no cluster has the node. */
-  status(name: NodeName): Promise<NodeWatchdogStatus | undefined>
-  work(name: NodeName): NodeWatchdogProgress | undefined
+  status(name: NodeSelector): Promise<NodeWatchdogStatus | undefined>
+  work(name: NodeSelector): NodeWatchdogProgress | undefined
   /** Resolves once disarming has started or was refused. Use `work` to follow its progress. */
-  disarm(request: DisarmRequest): Promise<NodeWatchdogAnswer>
+  disarm(request: DisarmRequest): Promise<NodeWatchdogResponse>
   /**
    * Runs the same checks as `disarm` without disarming. Returns the reason why `disarm` would do nothing, or undefined
    * if disarming would start.
    */
-  whyNotDisarm(request: DisarmRequest): Promise<NodeWatchdogAnswer | undefined>
-  arm(name: NodeName & { readonly by: string }): Promise<NodeWatchdogAnswer>
+  findDisarmBlocker(request: DisarmRequest): Promise<NodeWatchdogResponse | undefined>
+  arm(name: NodeSelector & { readonly by: string }): Promise<NodeWatchdogResponse>
 }
 
 /** Stores the disarm records. A row is on disk once `put` returns true. */

@@ -39,7 +39,7 @@ export type NotifyFailure = (typeof NOTIFY_FAILURES)[number]
  * The result of one attempt to send a message. On success, `ref` is an opaque reference for `edit` and `readBack`.
  * `note` tells users if the message was only partly accepted, for example for one of two recipients. `rest` is set if
  * the remaining recipients should be retried. The retry receives this value as `progress` and skips the recipients who
- * already have the message. On failure, `advice` says what to do next: retry no sooner than `retryAfterMs` (`later`),
+ * already have the message. On failure, `retryAdvice` says what to do next: retry no sooner than `retryAfterMs` (`later`),
  * retry as plain text (`plain`), send a new message because the one to edit is gone (`anew`), or give up (`never`). The
  * error message is shown to users and contains no secrets, not even inside a URL.
  */
@@ -47,7 +47,7 @@ export type SendOutcome = Result<
   { ref?: string; note?: string; rest?: string },
   Failure<{
     code: NotifyFailure
-    advice: 'later' | 'plain' | 'anew' | 'never'
+    retryAdvice: 'later' | 'plain' | 'anew' | 'never'
     retryAfterMs?: number
     /** True if the message may have arrived despite the failure. */
     mayHaveArrived: boolean
@@ -114,7 +114,7 @@ export interface ChannelDriver<Settings = unknown> {
    * True if the channel passes alerts to a system that sends them back to the watchdog. Such a channel does not notify
    * a person by itself.
    */
-  readonly loops?: boolean
+  readonly loopsBack?: boolean
   /** The schemes of the driver's short URLs, without the colon. The list is empty if there is no short form. */
   readonly schemes: readonly string[]
   fromUrl?(url: URL): ShortUrlResult<Settings>

@@ -1,10 +1,10 @@
 import type { DecisionStep } from '../core/decide.ts'
 import type { EtcdEntries } from '../core/pair/records.ts'
 import { type CodedFailure, type Failure, failure, type Result } from '../core/result.ts'
-import type { Role, SharedVerdicts } from '../core/state/features/pair.ts'
+import type { InstanceRole, SharedVerdicts } from '../core/state/features/pair.ts'
 import type { Command } from '../core/state/features/power.ts'
 import type { Decision, Input, State } from '../core/state/types.ts'
-import type { At } from '../core/time.ts'
+import type { Instant } from '../core/time.ts'
 
 export type SharedStoreResult<Value = unknown> = Result<Value, CodedFailure>
 
@@ -64,7 +64,7 @@ export interface Leadership extends LeaderGate {
    * the leader.
    */
   readonly term: object | undefined
-  decide(state: State, input: Input, now: At, slice?: DecisionStep): Decision
+  decide(state: State, input: Input, now: Instant, step?: DecisionStep): Decision
   /** Confirms that a command may be sent. It is called when the command reaches the front of its device's queue. */
   permitCommand(command: Command): Promise<LeaderPermit>
   /**
@@ -76,25 +76,25 @@ export interface Leadership extends LeaderGate {
 
 export type InstanceStatus = {
   readonly name: string
-  readonly role: Role | 'observer' | 'not-responding' | 'unknown'
+  readonly role: InstanceRole | 'observer' | 'not-responding' | 'unknown'
   readonly version: string
   readonly url?: string
   readonly problems: readonly string[]
   /** The configuration sections that differ between the described instance and the local one. */
   readonly differences: readonly string[]
-  readonly heardAt: At
-  readonly sightings: SharedVerdicts
+  readonly heardAt: Instant
+  readonly hostVerdicts: SharedVerdicts
 }
 
 export type PairStatus = {
   readonly name: string
-  readonly role: Role
-  readonly leader?: { readonly name: string; readonly url?: string; readonly since?: At }
+  readonly role: InstanceRole
+  readonly leader?: { readonly name: string; readonly url?: string; readonly since?: Instant }
   /** The reason why etcd cannot be used. */
   readonly trouble?: string
   readonly degradation?: string
   readonly mismatch?: string
-  readonly uncopiedRows: number
+  readonly unreplicatedRowCount: number
   /** The duration of this leader's last etcd transaction. */
   readonly transactionMs?: number
   /** All instances including this one, sorted by name. */

@@ -3,7 +3,7 @@ import type { PatchReport, PatchRun } from '../core/patching/run.ts'
 import type { Result } from '../core/result.ts'
 
 /** `cluster` may be omitted if only one cluster has a guest with that number. */
-export type GuestRequest = { readonly cluster?: string; readonly vmid: number } & (
+export type PatchGuestRequest = { readonly cluster?: string; readonly vmid: number } & (
   | { readonly action: 'protect'; readonly maxBackupAgeMs: number }
   | { readonly action: 'roll-back'; readonly snapshot: string }
   | { readonly action: 'release' }
@@ -22,7 +22,7 @@ export type PatchGuestResult = Result<{
 export interface Patching {
   inventory(): Promise<Result<{ hosts: readonly InventoryHost[] }>>
   /** Runs the action and resolves when the Proxmox task has ended. */
-  act(request: GuestRequest): Promise<PatchGuestResult>
+  act(request: PatchGuestRequest): Promise<PatchGuestResult>
   /** Records a patch run and returns its summary. */
   report(report: PatchReport): Result<{ sentence: string }>
 }

@@ -28,7 +28,7 @@ export type DeviceError = {
    * True if the command may have reached the device despite the error, or may still reach it, as with a timeout after
    * sending.
    */
-  readonly mayHaveLanded: boolean
+  readonly mayHaveTakenEffect: boolean
 }
 
 export type DeviceOutcome<T> =
@@ -53,7 +53,7 @@ export type OutletReading = {
  * Builds the list of faults from a map of fault kinds to causes. Entries whose cause is false or undefined are left
  * out.
  */
-export function reportedFaults(
+export function buildReportedFaults(
   causes: Partial<Record<ReportedFault['kind'], string | false>>,
 ): readonly ReportedFault[] | undefined {
   const faults = Object.entries(causes).flatMap(([kind, cause]) => (cause ? [{ kind, cause } as ReportedFault] : []))
@@ -83,7 +83,7 @@ export interface PowerDevice {
   /**
    * True if `readAll` lists every outlet that exists. Undefined if the device may have outlets that it does not list.
    */
-  readonly listsAll?: boolean
+  readonly listsAllOutlets?: boolean
   /** Identifies the device and completes any setup that a command needs, such as opening a session. */
   identify(signal: AbortSignal): Promise<DeviceOutcome<DeviceIdentity>>
   /** Reads all outlets, including `watts` if the device has a meter. */
@@ -91,7 +91,7 @@ export interface PowerDevice {
   read(outlet: string, signal: AbortSignal): Promise<DeviceOutcome<OutletReading>>
   /**
    * Switches an outlet off. The driver must send its requests within `withinMs` (default `OFF_SEND_DEADLINE_MS`) of the
-   * call. Once that deadline has passed, the call fails, and `mayHaveLanded` says whether anything was sent. If
+   * call. Once that deadline has passed, the call fails, and `mayHaveTakenEffect` says whether anything was sent. If
    * `signal` aborts, the driver cancels whatever it still can. `onAfterSeconds` repeats the value passed to `arm`, for
    * devices whose timer can only be set together with the power-off.
    */
@@ -134,7 +134,7 @@ export interface PowerDriver<Settings = unknown> {
   /** The driver's settings, excluding `name`, `driver` and `outlets`, which are common to all devices. */
   readonly schema: SettingsSchema<Settings>
   /** Returns whether a host must name an outlet of the device. `written` has not been validated yet. */
-  addressing(written: Readonly<Record<string, unknown>>): OutletAddressing
+  getAddressing(rawSettings: Readonly<Record<string, unknown>>): OutletAddressing
   /**
    * Returns the address or program that the driver talks to. Changing it affects every host that is connected to the
    * device.
@@ -221,7 +221,7 @@ export interface DeviceSetup<Settings = unknown> {
     readonly hint: string
   }
   /** One sentence on how outlets are numbered or named. */
-  readonly numbering?: string
+  readonly outletNumberingHint?: string
   /** Returns the label that is printed next to an outlet on the device. */
   label?(outlet: string): string
   /**

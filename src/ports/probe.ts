@@ -1,4 +1,4 @@
-import type { Evidence, ProbeOutcome, Proof } from '../core/state/features/evidence.ts'
+import type { Evidence, LivenessLevel, ProbeOutcome } from '../core/state/features/evidence.ts'
 import type { SettingsSchema } from './settings.ts'
 
 /** An address to probe in a round, with its validated probe settings. */
@@ -10,14 +10,14 @@ export type ProbeTarget<Settings = unknown> = {
 }
 
 /** The result of probing one target. Expected failures are reported as results and never thrown. */
-export type ProbeAnswer = {
+export type ProbeResult = {
   readonly id: string
   readonly says: ProbeOutcome
   /**
    * The part of the host (its kernel or a service) that the reply proves to be working. For example, a TCP connection
    * that is accepted but sends no banner only proves that the kernel is running.
    */
-  readonly proves: Proof
+  readonly proves: LivenessLevel
   readonly durationMs: number
   /** A short description for users. */
   readonly detail: string
@@ -31,7 +31,7 @@ export type ProbeAnswer = {
  */
 export interface Probe<Settings = unknown> {
   readonly kind: string
-  round(targets: readonly ProbeTarget<Settings>[], deadlineMs: number, signal: AbortSignal): Promise<ProbeAnswer[]>
+  round(targets: readonly ProbeTarget<Settings>[], deadlineMs: number, signal: AbortSignal): Promise<ProbeResult[]>
   close(): Promise<void>
 }
 
@@ -52,9 +52,9 @@ export interface ProbeDriver<Settings = unknown, Deps = unknown> {
    * Returns the most that a reply can prove about a host with these settings. For example, a TCP probe that expects no
    * banner can only prove that the kernel is running.
    */
-  provesWith(settings: Settings): Proof
+  getLivenessLevel(settings: Settings): LivenessLevel
   /** Returns the longest time that one probe waits, in milliseconds. The probe interval must be longer. */
-  maxMs(settings: Settings): number
+  maxDurationMs(settings: Settings): number
   /** Loads the implementation and creates the probe, without sending anything. */
   create(deps?: Deps): Promise<Probe<Settings>>
 }

@@ -2,16 +2,16 @@ import type { CodedFailure, Result } from '../core/result.ts'
 import type { RebootRecord } from './journal-tails.ts'
 
 /** One reboot of a node. `boot` counts back from the newest, which is -1. */
-export type KnownReboot = RebootRecord & { readonly boot: number }
+export type IndexedReboot = RebootRecord & { readonly boot: number }
 
 /** The known reboots of one node, newest first, or the reason why they are unavailable. */
-export type RebootsAnswer = Result<
+export type RebootListResult = Result<
   {
     cluster: string
     node: string
     /** The configured host name, if the node is a monitored host. */
     host?: string
-    reboots: readonly KnownReboot[]
+    reboots: readonly IndexedReboot[]
   },
   CodedFailure<'no-such-node' | 'no-such-boot' | 'unavailable'>
 >

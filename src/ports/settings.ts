@@ -10,7 +10,7 @@ export type SettingsSchema<Settings> = z.ZodObject & z.ZodType<Settings>
  * The type of the settings that a schema produces. Secrets are typed as any value with a `reveal` method, because they
  * may be extracted from a channel URL instead of being configured directly.
  */
-export type SettingsOf<Schema extends z.ZodType> = WithRevealableSecrets<z.output<Schema>>
+export type InferSettings<Schema extends z.ZodType> = WithRevealableSecrets<z.output<Schema>>
 
 type WithRevealableSecrets<Value> = Value extends { reveal(): string }
   ? { reveal(): string }

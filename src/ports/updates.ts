@@ -3,9 +3,9 @@ import type { CodedFailure, Result } from '../core/result.ts'
 import type { ProofOptions } from '../core/state/features/proofs.ts'
 import type { RunOptions, UpdateOrder } from '../core/state/features/updates.ts'
 import type { UpdateForecast } from '../core/updates/forecast/types.ts'
-import type { ProofPlan } from '../core/updates/proof/plan.ts'
+import type { OutletTestPlan } from '../core/updates/proof/plan.ts'
 
-export type PlanAnswer = Result<{ forecast: UpdateForecast }, CodedFailure>
+export type UpdatePlanResult = Result<{ forecast: UpdateForecast }, CodedFailure>
 
 /**
  * The operator's controls for rolling updates. Current and past updates are read from the daemon's state instead. No
@@ -13,13 +13,13 @@ export type PlanAnswer = Result<{ forecast: UpdateForecast }, CodedFailure>
  */
 export interface UpdatesControl {
   /** Submits an operator's request, and resolves once the resulting changes are committed. */
-  order(order: UpdateOrder): Promise<OrderAnswer>
+  order(order: UpdateOrder): Promise<OrderResponse>
   /** Runs `apt-get update` on the hosts and changes nothing else. It can take minutes if a mirror hangs. */
-  plan(options: RunOptions): Promise<PlanAnswer>
+  plan(options: RunOptions): Promise<UpdatePlanResult>
   /** Returns what a test of one host would do, and anything that blocks it. It has no side effects. */
-  planProof(options: ProofOptions): Promise<Result<{ plan: ProofPlan }, CodedFailure>>
+  planProof(options: ProofOptions): Promise<Result<{ plan: OutletTestPlan }, CodedFailure>>
   /** Checks the host again, and starts its test unless something blocks it. */
-  prove(options: ProofOptions, by: string): Promise<OrderAnswer>
+  prove(options: ProofOptions, by: string): Promise<OrderResponse>
   /** Returns the time until the next update window, or 0 if a window is open or none is configured. */
   windowOpensInMs(): number
 }
@@ -33,7 +33,7 @@ export interface UpdatesModule {
  * The response to an operator's request. `code` is a stable identifier of the result. `intent` is the ID of the power
  * operation that carries out the request, if one has been created.
  */
-export type OrderAnswer = {
+export type OrderResponse = {
   readonly ok: boolean
   readonly code: string
   readonly sentence: string

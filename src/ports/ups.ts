@@ -1,13 +1,13 @@
-import type { UpsReading } from '../core/state/features/ups-site.ts'
+import type { UpsReading } from '../core/state/features/ups-observation.ts'
 
-export type UpsAnswer = { readonly ok: boolean; readonly code: string; readonly sentence: string }
+export type UpsCommandResult = { readonly ok: boolean; readonly code: string; readonly sentence: string }
 
 /** Monitors and controls the configured UPSes. No method throws. */
 export interface UpsWatch {
   /** Polls every UPS at its interval and passes the readings to `listener` until the watch is closed. */
   start(listener: (readings: readonly UpsReading[]) => void): void
   /** Polls immediately, because a change was reported. */
-  poke(): void
+  pollNow(): void
   /** Returns the most recent NUT variables of the UPS with this configured name. */
   variables(ups: string): Readonly<Record<string, string>>
   /**
@@ -19,17 +19,17 @@ export interface UpsWatch {
   /** Returns whether each host is logged in to upsd, along with the reason if upsd refused the login. */
   logins(ups: string): Readonly<Record<string, { readonly held: boolean; readonly refused?: string }>>
   /** Lists the instant commands that the UPS supports, such as `test.battery.start.quick`. */
-  commands(ups: string): Promise<UpsAnswer & { readonly commands: readonly string[] }>
-  command(ups: string, command: string): Promise<UpsAnswer>
+  commands(ups: string): Promise<UpsCommandResult & { readonly commands: readonly string[] }>
+  command(ups: string, command: string): Promise<UpsCommandResult>
   /** Sets a writable variable, such as `battery.charge.low`. */
-  set(ups: string, variable: string, value: string): Promise<UpsAnswer>
+  set(ups: string, variable: string, value: string): Promise<UpsCommandResult>
   /** Sends NUT's forced shutdown command (FSD), which shuts down every client of the UPS, including this one. */
-  forceShutdown(ups: string): Promise<UpsAnswer>
+  forceShutdown(ups: string): Promise<UpsCommandResult>
   close(): Promise<void>
 }
 
 /** One part of the power failure plan that was checked without being executed. */
-export type RehearsalResult = {
+export type PlanCheckResult = {
   /** The UPS, cluster or host that was checked. */
   readonly about: string
   /** `hint` marks a result that is worth knowing but is not a problem. */
@@ -40,9 +40,9 @@ export type RehearsalResult = {
 /** The operator's controls for UPSes. No method throws. */
 export interface UpsControl extends Pick<UpsWatch, 'variables' | 'commands' | 'command' | 'set' | 'forceShutdown'> {
   /** Polls each UPS immediately, because something may have changed. */
-  look(): void
+  inspect(): void
   /**
    * Checks against the real systems whether each step of the power failure plan would work, without changing anything.
    */
-  rehearse(): Promise<readonly RehearsalResult[]>
+  rehearse(): Promise<readonly PlanCheckResult[]>
 }

@@ -22,11 +22,11 @@ export interface VmApi {
   settings(vm: Vm): Promise<VmOutcome<WatchdogSettings>>
   ping(vm: Vm): Promise<VmOutcome>
   /** Returns the ID of the guest's operating system, such as `debian` or `mswindows`. */
-  systemId(vm: Vm): Promise<VmOutcome<string>>
+  getOsId(vm: Vm): Promise<VmOutcome<string>>
   /**
    * Returns the guest's boot information by reading files only. Passing `known` avoids rereading values that cannot
    * change during a boot.
    */
-  boot(vm: Vm, known?: GuestBoot): Promise<VmOutcome<GuestBoot>>
+  boot(vm: Vm, cachedBoot?: GuestBoot): Promise<VmOutcome<GuestBoot>>
   inspect(vm: Vm): Promise<VmOutcome<GuestInspection>>
 }

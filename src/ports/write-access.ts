@@ -22,18 +22,18 @@ export interface WritableCluster extends ClusterWatch {
    * fails.
    */
   act(action: ClusterAction, signal?: AbortSignal): Promise<ClusterActionOutcome>
-  vms?(signal: AbortSignal): WritableVms
+  vms?(signal: AbortSignal): WritableVmApi
   restorePoints?(guest: GuestLocation, signal?: AbortSignal): WritableRestorePoints
 }
 
 /** Changes VMs. A request that may have arrived is never retried. */
-export interface WritableVms extends VmApi {
+export interface WritableVmApi extends VmApi {
   setWatchdog(vm: Vm, device: WatchdogDevice | undefined): Promise<VmOutcome>
   /** Resets the VM, and succeeds once the Proxmox task has succeeded. */
   reset(vm: Vm): Promise<VmOutcome>
   /** Resumes the VM, and succeeds once the Proxmox task has succeeded. */
   resume(vm: Vm): Promise<VmOutcome>
-  setUpFeeding(vm: Vm): Promise<VmOutcome>
+  setUpWatchdogFeeder(vm: Vm): Promise<VmOutcome>
   hang(vm: Vm, fallbackS: number): Promise<VmOutcome>
 }
 
@@ -45,7 +45,7 @@ export interface WritableRestorePoints extends RestorePoints {
 }
 
 export interface WritableShell extends NodeShell {
-  act(node: string, act: NodeCommand, signal?: AbortSignal): Promise<Result<unknown, ShellFailure>>
+  act(node: string, command: NodeCommand, signal?: AbortSignal): Promise<Result<unknown, ShellFailure>>
 }
 
 export interface WritableUpdater extends HostUpdater {

@@ -2,8 +2,8 @@ import { closeSync, openSync, statSync } from 'node:fs'
 import { join } from 'node:path'
 import { DatabaseSync, type SQLInputValue } from 'node:sqlite'
 import type { Account, AccountKind, AccountStore, StoredSession } from '../ports/account-store.ts'
-import { failureOf, type StoreResult } from './failure.ts'
-import { acceptSchema, type Migration, migrate, schemaVersion } from './migrate.ts'
+import { type StoreResult, toStoreFailure } from './failure.ts'
+import { checkSchemaSupported, type Migration, migrate, readSchemaVersion } from './migrate.ts'
 import { ensureDirectory } from './state-directory.ts'
 
 export const MAX_SESSIONS_PER_USER = 20
@@ -46,29 +46,29 @@ type AccountRow = Omit<Account, 'createdMs' | 'expiresMs'> & { created_ms: numbe
  * locks exclusively. Accounts can therefore be changed while the watchdog runs, and users can still log in if the state
  * is damaged.
  */
-export class AccountFile implements AccountStore {
+export class SqliteAccountStore implements AccountStore {
   readonly #directory: string
   readonly #file: string
   readonly #busyTimeoutMs: number
   #connection: { readonly database: DatabaseSync; readonly inode: number } | undefined
 
   /** `waitMs` is how long the thread may block while another process writes. */
-  constructor(directory: string, waitMs: number) {
+  constructor(directory: string, busyTimeoutMs: number) {
     this.#directory = directory
     this.#file = join(directory, 'accounts.sqlite')
-    this.#busyTimeoutMs = waitMs
+    this.#busyTimeoutMs = busyTimeoutMs
   }
 
   list(kind: AccountKind) {
-    return this.#accounts('kind = ? order by name', kind)
+    return this.#queryAccounts('kind = ? order by name', kind)
   }
 
   user(name: string) {
-    return firstRowOf(this.#accounts("kind = 'user' and name = ?", name))
+    return firstRow(this.#queryAccounts("kind = 'user' and name = ?", name))
   }
 
   token(hash: string) {
-    return firstRowOf(this.#accounts("kind = 'token' and hash = ?", hash))
+    return firstRow(this.#queryAccounts("kind = 'token' and hash = ?", hash))
   }
 
   add({ kind, name, role, hash, createdMs, expiresMs }: Account) {
@@ -89,13 +89,13 @@ export class AccountFile implements AccountStore {
 
   session(hash: string) {
     const sql = 'select hash, name, via, basis, expires_ms as expiresMs from session where hash = ?'
-    return firstRowOf(this.#rows<StoredSession>(sql, hash))
+    return firstRow(this.#queryRows<StoredSession>(sql, hash))
   }
 
   addSession({ hash, name, via, basis, expiresMs }: StoredSession, nowMs: number) {
-    const prune = `delete from session where expires_ms <= ? or rowid in
+    const pruneSql = `delete from session where expires_ms <= ? or rowid in
       (select rowid from session where name = ? and via = ? order by rowid desc limit -1 offset ?)`
-    const pruned = this.#write(prune, [nowMs, name, via, MAX_SESSIONS_PER_USER - 1])
+    const pruned = this.#write(pruneSql, [nowMs, name, via, MAX_SESSIONS_PER_USER - 1])
     if (!pruned.ok) return pruned
     return this.#write('insert into session values (?, ?, ?, ?, ?)', [hash, name, via, basis, expiresMs])
   }
@@ -109,8 +109,8 @@ export class AccountFile implements AccountStore {
     this.#connection = undefined
   }
 
-  #accounts(where: string, key: string): StoreResult<{ value: Account[] }> {
-    const found = this.#rows<AccountRow>(`select * from account where ${where}`, key)
+  #queryAccounts(where: string, key: string): StoreResult<{ value: Account[] }> {
+    const found = this.#queryRows<AccountRow>(`select * from account where ${where}`, key)
     if (!found.ok) return found
     const value = found.value.map(({ created_ms, expires_ms, ...account }) => ({
       ...account,
@@ -120,26 +120,30 @@ export class AccountFile implements AccountStore {
     return { ok: true, value }
   }
 
-  #rows<Row>(sql: string, key: string): StoreResult<{ value: Row[] }> {
+  #queryRows<Row>(sql: string, key: string): StoreResult<{ value: Row[] }> {
     try {
       if (statSync(this.#file, { throwIfNoEntry: false }) === undefined) return { ok: true, value: [] }
-      const opened = this.#connect()
-      return opened.ok ? { ok: true, value: opened.database.prepare(sql).all(key) as Row[] } : opened
+      const connection = this.#connect()
+      return connection.ok ? { ok: true, value: connection.database.prepare(sql).all(key) as Row[] } : connection
     } catch (error) {
       return this.#closeAndReportError(error, 'read')
     }
   }
 
   /** Returns whether a row was changed. `needs` lists the migrations without which `sql` cannot run. */
-  #write(sql: string, values: SQLInputValue[], needs: readonly Migration[] = []): StoreResult<{ value: boolean }> {
+  #write(
+    sql: string,
+    values: SQLInputValue[],
+    requiredMigrations: readonly Migration[] = [],
+  ): StoreResult<{ value: boolean }> {
     try {
       ensureDirectory(this.#directory)
       // The file is created here, because SQLite would make it world-readable.
       closeSync(openSync(this.#file, 'a', 0o600))
-      const opened = this.#connect()
-      if (!opened.ok) return opened
-      const ready = migrate(opened.database, needs)
-      return ready.ok ? { ok: true, value: opened.database.prepare(sql).run(...values).changes > 0 } : ready
+      const connection = this.#connect()
+      if (!connection.ok) return connection
+      const migration = migrate(connection.database, requiredMigrations)
+      return migration.ok ? { ok: true, value: connection.database.prepare(sql).run(...values).changes > 0 } : migration
     } catch (error) {
       return this.#closeAndReportError(error, 'write')
     }
@@ -154,25 +158,25 @@ export class AccountFile implements AccountStore {
     closeSync(openSync(this.#file, 'r'))
     const database = new DatabaseSync(this.#file, { timeout: this.#busyTimeoutMs })
     this.#connection = { database, inode }
-    const found = schemaVersion(database)
-    const accepted = found.version === 0 ? undefined : acceptSchema(this.#file, found, MIGRATIONS.length)
-    const ready = accepted?.ok === false ? accepted : migrate(database, INITIAL_MIGRATIONS)
-    if (ready.ok) return { ok: true, database }
+    const found = readSchemaVersion(database)
+    const schemaCheck = found.version === 0 ? undefined : checkSchemaSupported(this.#file, found, MIGRATIONS.length)
+    const migration = schemaCheck?.ok === false ? schemaCheck : migrate(database, INITIAL_MIGRATIONS)
+    if (migration.ok) return { ok: true, database }
     this.close()
-    return ready
+    return migration
   }
 
-  #closeAndReportError(error: unknown, how: 'read' | 'write') {
+  #closeAndReportError(error: unknown, failedAction: 'read' | 'write') {
     this.close()
-    const why = failureOf(error, `Could not ${how} the accounts file ${this.#file}`)
-    if (why.code !== 'corrupt') return why
+    const storeFailure = toStoreFailure(error, `Could not ${failedAction} the accounts file ${this.#file}`)
+    if (storeFailure.code !== 'corrupt') return storeFailure
     return {
-      ...why,
-      sentence: `${why.sentence} Restore it from a backup, or move it aside and add the accounts again.`,
+      ...storeFailure,
+      sentence: `${storeFailure.sentence} Restore it from a backup, or move it aside and add the accounts again.`,
     }
   }
 }
 
-function firstRowOf<Row>(found: StoreResult<{ value: Row[] }>): StoreResult<{ value: Row | undefined }> {
+function firstRow<Row>(found: StoreResult<{ value: Row[] }>): StoreResult<{ value: Row | undefined }> {
   return found.ok ? { ok: true, value: found.value[0] } : found
 }

@@ -3,22 +3,22 @@ import { join } from 'node:path'
 import { DatabaseSync } from 'node:sqlite'
 import { setImmediate as turn } from 'node:timers/promises'
 import { afterEach, beforeEach, describe, expect, test } from 'vitest'
-import { backupTo } from './backup.ts'
+import { backUpDatabase } from './backup.ts'
 import { openOffline } from './offline.ts'
 import {
-  hostRecord,
+  createStoreTempDirectory,
   openOrFail,
   putHost,
   removeDirectory,
   sampleEvent,
-  temporaryDirectory,
+  sampleHostRecord,
   timestampAt,
 } from './samples.ts'
 
 let directory: string
 let state: string
 beforeEach(() => {
-  directory = temporaryDirectory()
+  directory = createStoreTempDirectory()
   state = join(directory, 'state')
 })
 afterEach(() => removeDirectory(directory))
@@ -68,7 +68,7 @@ describe('backup', () => {
     const database = new DatabaseSync(join(directory, 'source.sqlite'))
     database.exec('create table notes (text)')
     database.exec("begin immediate; insert into notes values ('kept')")
-    const running = backupTo(database, join(directory, 'copy.sqlite'))
+    const running = backUpDatabase(database, join(directory, 'copy.sqlite'))
     // This is long enough for the backup thread to run into the commit.
     Atomics.wait(new Int32Array(new SharedArrayBuffer(4)), 0, 0, 200)
     database.exec('commit')
@@ -113,7 +113,7 @@ describe('backup', () => {
     openOrFail(restored).close()
     writeFileSync(join(restored, 'state.sqlite'), readFileSync(join(directory, 'state2.sqlite')))
     const again = openOrFail(restored)
-    expect(again.load().hosts).toEqual({ pve1: hostRecord('pve1', 2) })
+    expect(again.load().hosts).toEqual({ pve1: sampleHostRecord('pve1', 2) })
     again.close()
   })
 })
@@ -126,7 +126,7 @@ describe('a state that is not in use', () => {
     const before = readFileSync(join(state, 'state.sqlite'))
     const opening = offline()
     if (!opening.ok) throw new Error(opening.sentence)
-    expect(opening.state.load()).toMatchObject({ ok: true, snapshot: { hosts: { pve1: hostRecord('pve1', 2) } } })
+    expect(opening.state.load()).toMatchObject({ ok: true, snapshot: { hosts: { pve1: sampleHostRecord('pve1', 2) } } })
     expect(opening.state.events({ limit: 5 })).toMatchObject({ ok: true, events: [{ sentence: 'x' }] })
     expect(await opening.state.backup(join(directory, 'copy'))).toMatchObject({ ok: true })
     opening.state.close()

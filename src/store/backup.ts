@@ -3,11 +3,11 @@ import { closeSync, existsSync, fsyncSync, linkSync, openSync, renameSync, rmSyn
 import { dirname, resolve } from 'node:path'
 import { backup, DatabaseSync } from 'node:sqlite'
 import { failure } from '../core/result.ts'
-import { failureOf, type StoreFailure, type StoreResult } from './failure.ts'
+import { type StoreFailure, type StoreResult, toStoreFailure } from './failure.ts'
 import { syncDirectory } from './state-directory.ts'
 
 const SQLITE_OK = 0
-const MAX_TRIES = 100
+const MAX_COPY_ATTEMPTS = 100
 
 export type BackupOutcome = StoreResult<{ file: string }>
 
@@ -16,24 +16,25 @@ export type BackupOutcome = StoreResult<{ file: string }>
  * continue. The copy is written under a temporary name, checked, synced and then moved into place, so the target is
  * always a complete backup. An existing file is never overwritten (`exists`). Never rejects.
  */
-export async function backupTo(database: DatabaseSync, file: string): Promise<BackupOutcome> {
+export async function backUpDatabase(database: DatabaseSync, file: string): Promise<BackupOutcome> {
   const target = resolve(file)
-  const draft = `${target}.partial-${randomBytes(4).toString('hex')}`
+  const tempFile = `${target}.partial-${randomBytes(4).toString('hex')}`
   if (existsSync(target)) return alreadyExistsFailure(target)
   try {
-    closeSync(openSync(draft, 'wx', 0o640))
+    closeSync(openSync(tempFile, 'wx', 0o640))
   } catch (error) {
-    return failureOf(error, `Could not write the backup ${target}`)
+    return toStoreFailure(error, `Could not write the backup ${target}`)
   }
   try {
-    await copyTo(database, draft)
-    const trouble = integrityError(draft)
-    if (trouble !== undefined) return failure('corrupt', `The backup ${target} failed its integrity check: ${trouble}.`)
-    return moveIntoPlace(draft, target)
+    await copyDatabase(database, tempFile)
+    const corruption = findIntegrityError(tempFile)
+    if (corruption !== undefined)
+      return failure('corrupt', `The backup ${target} failed its integrity check: ${corruption}.`)
+    return moveIntoPlace(tempFile, target)
   } catch (error) {
-    return failureOf(error, `Could not write the backup ${target}`)
+    return toStoreFailure(error, `Could not write the backup ${target}`)
   } finally {
-    removeTemporaryFiles(draft)
+    removeTemporaryFiles(tempFile)
   }
 }
 
@@ -42,20 +43,20 @@ export async function backupTo(database: DatabaseSync, file: string): Promise<Ba
  * first step. There it mistakes the page count of zero for completion and rejects with SQLite's "not an error"
  * (`BackupJob` in node_sqlite.cc).
  */
-async function copyTo(database: DatabaseSync, draft: string): Promise<void> {
-  for (let tries = 1; ; tries += 1) {
+async function copyDatabase(database: DatabaseSync, tempFile: string): Promise<void> {
+  for (let attempt = 1; ; attempt += 1) {
     try {
-      await backup(database, draft)
+      await backup(database, tempFile)
       return
     } catch (error) {
-      if ((error as { errcode?: number }).errcode !== SQLITE_OK || tries === MAX_TRIES) throw error
+      if ((error as { errcode?: number }).errcode !== SQLITE_OK || attempt === MAX_COPY_ATTEMPTS) throw error
     }
   }
 }
 
-function removeTemporaryFiles(draft: string): void {
+function removeTemporaryFiles(tempFile: string): void {
   try {
-    for (const suffix of ['', '-wal', '-shm', '-journal']) rmSync(draft + suffix, { force: true })
+    for (const suffix of ['', '-wal', '-shm', '-journal']) rmSync(tempFile + suffix, { force: true })
   } catch {
     // A leftover file is harmless, because its name marks it as partial.
   }
@@ -65,8 +66,8 @@ function alreadyExistsFailure(target: string): StoreFailure {
   return failure('exists', `The backup ${target} already exists and was not overwritten.`)
 }
 
-function integrityError(draft: string): string | undefined {
-  const copy = new DatabaseSync(draft)
+function findIntegrityError(tempFile: string): string | undefined {
+  const copy = new DatabaseSync(tempFile)
   try {
     // Exclusive mode avoids leaving a shared-memory file or journal files next to the copy.
     copy.exec('pragma locking_mode = exclusive')
@@ -77,8 +78,8 @@ function integrityError(draft: string): string | undefined {
   }
 }
 
-function moveIntoPlace(draft: string, target: string): BackupOutcome {
-  const fd = openSync(draft, 'r+')
+function moveIntoPlace(tempFile: string, target: string): BackupOutcome {
+  const fd = openSync(tempFile, 'r+')
   try {
     fsyncSync(fd)
   } finally {
@@ -86,14 +87,14 @@ function moveIntoPlace(draft: string, target: string): BackupOutcome {
   }
   try {
     // Unlike a rename, a link never replaces a file that was created in the meantime.
-    linkSync(draft, target)
+    linkSync(tempFile, target)
   } catch (error) {
     const { code } = error as NodeJS.ErrnoException
     if (code === 'EEXIST') return alreadyExistsFailure(target)
     // These errors mean that the file system has no hard links, as on a USB stick.
     if (code !== 'EPERM' && code !== 'ENOTSUP' && code !== 'ENOSYS' && code !== 'EMLINK') throw error
     if (existsSync(target)) return alreadyExistsFailure(target)
-    renameSync(draft, target)
+    renameSync(tempFile, target)
   }
   syncDirectory(dirname(target))
   return { ok: true, file: target }

@@ -4,13 +4,13 @@ import { join } from 'node:path'
 import { afterEach, beforeEach, describe, expect, test } from 'vitest'
 import type { Breadcrumbs } from '../ports/journal.ts'
 import { openBreadcrumbFolder } from './breadcrumbs.ts'
-import { breadcrumb, removeDirectory, temporaryDirectory } from './samples.ts'
+import { createStoreTempDirectory, removeDirectory, sampleBreadcrumb } from './samples.ts'
 
 let directory: string
 let folder: string
 let marks: Breadcrumbs
 beforeEach(() => {
-  directory = temporaryDirectory()
+  directory = createStoreTempDirectory()
   folder = join(directory, 'breadcrumbs')
   marks = openBreadcrumbFolder(directory)
 })
@@ -20,88 +20,88 @@ const names = () => readdirSync(folder)
 
 describe('breadcrumbs', () => {
   test('an empty directory has no breadcrumbs', () => {
-    expect(marks.list()).toEqual({ marks: [], unreadable: [] })
+    expect(marks.list()).toEqual({ breadcrumbs: [], unreadable: [] })
     expect(marks.remove('i1')).toEqual({ ok: true })
   })
 
   test('a breadcrumb is visible to another process and is removed by its operation', () => {
     const all = [
-      breadcrumb({ outlet: '0', deviceId: '8006AB' }),
-      breadcrumb({ outlet: '1' }),
-      breadcrumb({ operation: 'i10' }),
-      breadcrumb({ operation: 'i1.', device: 'strip/2', outlet: '' }),
-      breadcrumb({ operation: '../../etc', device: '../x', outlet: '../y' }),
-      breadcrumb({ operation: 'x'.repeat(500), device: 'y'.repeat(500) }),
+      sampleBreadcrumb({ outlet: '0', deviceId: '8006AB' }),
+      sampleBreadcrumb({ outlet: '1' }),
+      sampleBreadcrumb({ operation: 'i10' }),
+      sampleBreadcrumb({ operation: 'i1.', device: 'strip/2', outlet: '' }),
+      sampleBreadcrumb({ operation: '../../etc', device: '../x', outlet: '../y' }),
+      sampleBreadcrumb({ operation: 'x'.repeat(500), device: 'y'.repeat(500) }),
     ]
     for (const mark of all) expect(marks.put(mark)).toEqual({ ok: true })
     const listed = openBreadcrumbFolder(directory).list()
     expect(listed.unreadable).toEqual([])
-    expect(listed.marks).toHaveLength(all.length)
-    expect(listed.marks).toEqual(expect.arrayContaining(all))
+    expect(listed.breadcrumbs).toHaveLength(all.length)
+    expect(listed.breadcrumbs).toEqual(expect.arrayContaining(all))
     expect(marks.remove('i1')).toEqual({ ok: true })
-    expect(marks.list().marks).toEqual(expect.arrayContaining(all.slice(2)))
-    expect(marks.list().marks).toHaveLength(all.length - 2)
+    expect(marks.list().breadcrumbs).toEqual(expect.arrayContaining(all.slice(2)))
+    expect(marks.list().breadcrumbs).toHaveLength(all.length - 2)
     for (const mark of all) expect(marks.remove(mark.operation)).toEqual({ ok: true })
     expect(names()).toEqual([])
     expect(readdirSync(directory)).toEqual(['breadcrumbs'])
   })
 
   test('writing a breadcrumb again replaces it, and the files are private', () => {
-    marks.put(breadcrumb())
-    marks.put(breadcrumb({ reason: 'second' }))
-    expect(marks.list().marks).toEqual([breadcrumb({ reason: 'second' })])
+    marks.put(sampleBreadcrumb())
+    marks.put(sampleBreadcrumb({ reason: 'second' }))
+    expect(marks.list().breadcrumbs).toEqual([sampleBreadcrumb({ reason: 'second' })])
     expect(statSync(folder).mode & 0o777).toBe(0o750)
     expect(statSync(join(folder, names()[0] as string)).mode & 0o777).toBe(0o640)
   })
 
   test('breadcrumb file names do not confuse device and outlet', () => {
-    marks.put(breadcrumb({ device: 'a/b', outlet: 'c' }))
-    marks.put(breadcrumb({ device: 'a', outlet: 'b/c' }))
-    expect(marks.list().marks).toHaveLength(2)
+    marks.put(sampleBreadcrumb({ device: 'a/b', outlet: 'c' }))
+    marks.put(sampleBreadcrumb({ device: 'a', outlet: 'b/c' }))
+    expect(marks.list().breadcrumbs).toHaveLength(2)
   })
 
   test('damaged breadcrumbs are reported and left in place, and the rest are read', () => {
-    marks.put(breadcrumb())
+    marks.put(sampleBreadcrumb())
     writeFileSync(join(folder, 'empty.json'), '')
-    writeFileSync(join(folder, 'half.json'), JSON.stringify(breadcrumb()).slice(0, 40))
+    writeFileSync(join(folder, 'half.json'), JSON.stringify(sampleBreadcrumb()).slice(0, 40))
     writeFileSync(join(folder, 'shape.json'), JSON.stringify({ intent: 'i1' }))
-    writeFileSync(join(folder, 'huge.json'), JSON.stringify(breadcrumb({ reason: 'x'.repeat(100_000) })))
+    writeFileSync(join(folder, 'huge.json'), JSON.stringify(sampleBreadcrumb({ reason: 'x'.repeat(100_000) })))
     writeFileSync(join(folder, '.i-i1.0.json.draft'), 'what a power cut left')
     mkdirSync(join(folder, 'folder.json'))
     execFileSync('mkfifo', [join(folder, 'pipe.json')])
     const unreadable = ['empty.json', 'folder.json', 'half.json', 'huge.json', 'pipe.json', 'shape.json']
-    expect(marks.list()).toEqual({ marks: [breadcrumb()], unreadable })
+    expect(marks.list()).toEqual({ breadcrumbs: [sampleBreadcrumb()], unreadable })
     expect(marks.remove('i1')).toEqual({ ok: true })
-    expect(marks.list()).toEqual({ marks: [], unreadable })
+    expect(marks.list()).toEqual({ breadcrumbs: [], unreadable })
     expect(names()).toEqual(unreadable)
   })
 
   test('a renamed breadcrumb is still read and removed', () => {
-    marks.put(breadcrumb())
+    marks.put(sampleBreadcrumb())
     renameSync(join(folder, names()[0] as string), join(folder, 'restored by hand.json'))
-    expect(marks.list().marks).toEqual([breadcrumb()])
+    expect(marks.list().breadcrumbs).toEqual([sampleBreadcrumb()])
     marks.remove('i1')
     expect(names()).toEqual([])
   })
 
   test('a breadcrumb that could not be read back is refused', () => {
-    expect(marks.put(breadcrumb({ offAtMonoMs: Number.NaN }))).toMatchObject({ ok: false, code: 'invalid' })
-    expect(marks.list()).toEqual({ marks: [], unreadable: [] })
+    expect(marks.put(sampleBreadcrumb({ offAtMonoMs: Number.NaN }))).toMatchObject({ ok: false, code: 'invalid' })
+    expect(marks.list()).toEqual({ breadcrumbs: [], unreadable: [] })
   })
 
   test('an obstructed breadcrumb path returns a failure instead of throwing', () => {
     writeFileSync(folder, '')
-    expect(marks.put(breadcrumb())).toMatchObject({ ok: false, code: 'not-a-directory' })
+    expect(marks.put(sampleBreadcrumb())).toMatchObject({ ok: false, code: 'not-a-directory' })
     expect(marks.remove('i1')).toMatchObject({ ok: false })
-    expect(marks.list()).toEqual({ marks: [], unreadable: [folder] })
+    expect(marks.list()).toEqual({ breadcrumbs: [], unreadable: [folder] })
     rmSync(folder)
-    expect(marks.put(breadcrumb())).toEqual({ ok: true })
+    expect(marks.put(sampleBreadcrumb())).toEqual({ ok: true })
   })
 
   test('a failed put keeps the breadcrumb that was there', () => {
-    marks.put(breadcrumb())
+    marks.put(sampleBreadcrumb())
     mkdirSync(join(folder, `.${names()[0]}.draft`))
-    expect(marks.put(breadcrumb({ reason: 'second' })).ok).toBe(false)
-    expect(marks.list().marks).toEqual([breadcrumb()])
+    expect(marks.put(sampleBreadcrumb({ reason: 'second' })).ok).toBe(false)
+    expect(marks.list().breadcrumbs).toEqual([sampleBreadcrumb()])
   })
 })

@@ -16,8 +16,8 @@ import { z } from 'zod'
 import { failure } from '../core/result.ts'
 import { fromStoredBreadcrumb, toStoredBreadcrumb } from '../core/state/stored-names.ts'
 import type { Breadcrumb, Breadcrumbs, CommitOutcome } from '../ports/journal.ts'
-import { failureOf } from './failure.ts'
-import { replaceLegacyIds } from './former-ids.ts'
+import { toStoreFailure } from './failure.ts'
+import { replaceLegacyIds } from './legacy-ids.ts'
 import { ensureDirectory, syncDirectory } from './state-directory.ts'
 
 const breadcrumbSchema = z.looseObject({
@@ -54,7 +54,7 @@ export interface BreadcrumbFolder extends Breadcrumbs {
    * Reports whether any outlet still has to be switched on. Returns true without reading the files if there are very
    * many.
    */
-  owes(): boolean
+  hasOutletsLeftOff(): boolean
 }
 
 /**
@@ -65,27 +65,32 @@ export interface BreadcrumbFolder extends Breadcrumbs {
 export function openBreadcrumbFolder(stateDirectory: string): BreadcrumbFolder {
   const folder = join(stateDirectory, 'breadcrumbs')
   /** The file names of the breadcrumbs that were read individually, keyed by operation. */
-  const places = new Map<string, Set<string>>()
+  const fileNamesByOperation = new Map<string, Set<string>>()
   return {
     folder,
     put: (breadcrumb) => writeBreadcrumb(stateDirectory, folder, breadcrumb),
     remove(operation) {
-      const known = places.get(operation)
-      places.delete(operation)
-      return known === undefined ? removeBreadcrumbs(folder, operation) : removeFiles(folder, operation, [...known])
+      const fileNames = fileNamesByOperation.get(operation)
+      fileNamesByOperation.delete(operation)
+      return fileNames === undefined
+        ? removeBreadcrumbs(folder, operation)
+        : removeFiles(folder, operation, [...fileNames])
     },
     list: () => listBreadcrumbs(folder),
-    names: () => breadcrumbFileNames(folder) ?? [],
+    names: () => listBreadcrumbFiles(folder) ?? [],
     read(name) {
       const breadcrumb = readBreadcrumb(folder, name)
       if (breadcrumb !== undefined)
-        places.set(breadcrumb.operation, (places.get(breadcrumb.operation) ?? new Set()).add(name))
+        fileNamesByOperation.set(
+          breadcrumb.operation,
+          (fileNamesByOperation.get(breadcrumb.operation) ?? new Set()).add(name),
+        )
       return breadcrumb
     },
     lastId: (names) =>
       names.reduce((last, name) => Math.max(last, Number(/^i-.*-(\d{1,15})\./.exec(name)?.[1] ?? 0)), 0),
-    owes() {
-      const names = breadcrumbFileNames(folder) ?? []
+    hasOutletsLeftOff() {
+      const names = listBreadcrumbFiles(folder) ?? []
       return names.length > MAX_FILES_TO_READ || names.some((name) => readBreadcrumb(folder, name) !== undefined)
     },
   }
@@ -99,7 +104,7 @@ function operationFilePrefix(operation: string): string {
   return /^[A-Za-z0-9_-]{1,80}$/.test(operation) ? `i-${operation}.` : `h-${digest(operation)}.`
 }
 
-function fileName(breadcrumb: Breadcrumb): string {
+function breadcrumbFileName(breadcrumb: Breadcrumb): string {
   return `${operationFilePrefix(breadcrumb.operation)}${digest(JSON.stringify([breadcrumb.device, breadcrumb.outlet]))}.json`
 }
 
@@ -109,28 +114,29 @@ function digest(text: string): string {
 
 /** Writes a breadcrumb. If that fails, an existing one stays intact, because its outlet may already be off. */
 function writeBreadcrumb(stateDirectory: string, folder: string, breadcrumb: Breadcrumb): CommitOutcome {
-  const what = `Could not write the power-off record for outlet ${breadcrumb.outlet} on ${breadcrumb.device}`
-  if (!breadcrumbSchema.safeParse(breadcrumb).success) return failure('invalid', `${what}: its content is invalid.`)
-  const name = fileName(breadcrumb)
-  const draft = join(folder, `.${name}.draft`)
+  const errorPrefix = `Could not write the power-off record for outlet ${breadcrumb.outlet} on ${breadcrumb.device}`
+  if (!breadcrumbSchema.safeParse(breadcrumb).success)
+    return failure('invalid', `${errorPrefix}: its content is invalid.`)
+  const name = breadcrumbFileName(breadcrumb)
+  const tempFile = join(folder, `.${name}.draft`)
   try {
     ensureDirectory(folder)
     // The parent is synced every time, because an earlier process may have been killed between creating the directory
     // and syncing it.
     syncDirectory(stateDirectory)
-    const fd = openSync(draft, 'w', 0o640)
+    const fd = openSync(tempFile, 'w', 0o640)
     try {
       writeFileSync(fd, `${JSON.stringify(toStoredBreadcrumb(breadcrumb))}\n`)
       fsyncSync(fd)
     } finally {
       closeSync(fd)
     }
-    renameSync(draft, join(folder, name))
+    renameSync(tempFile, join(folder, name))
     syncDirectory(folder)
     return { ok: true }
   } catch (error) {
-    tryRemove(draft)
-    return failureOf(error, what)
+    tryRemove(tempFile)
+    return toStoreFailure(error, errorPrefix)
   }
 }
 
@@ -144,13 +150,13 @@ function tryRemove(file: string): void {
 
 /** Removes an operation's breadcrumbs. They are matched by name, and by content in case a file was renamed. */
 function removeBreadcrumbs(folder: string, operation: string): CommitOutcome {
-  const part = operationFilePrefix(operation)
+  const prefix = operationFilePrefix(operation)
   try {
-    const found = directoryEntries(folder)
-    const ours = found.filter(({ name }) => {
-      if (name.startsWith(part) || name.startsWith(`.${part}`)) return true
+    const entries = listDirectoryEntries(folder)
+    const matchingEntries = entries.filter(({ name }) => {
+      if (name.startsWith(prefix) || name.startsWith(`.${prefix}`)) return true
       return (
-        found.length <= MAX_FILES_TO_READ &&
+        entries.length <= MAX_FILES_TO_READ &&
         !name.startsWith('.') &&
         readBreadcrumb(folder, name)?.operation === operation
       )
@@ -158,10 +164,10 @@ function removeBreadcrumbs(folder: string, operation: string): CommitOutcome {
     return removeFiles(
       folder,
       operation,
-      ours.map(({ name }) => name),
+      matchingEntries.map(({ name }) => name),
     )
   } catch (error) {
-    return failureOf(error, `Could not delete the power-off records for power operation ${operation}`)
+    return toStoreFailure(error, `Could not delete the power-off records for power operation ${operation}`)
   }
 }
 
@@ -171,34 +177,34 @@ function removeFiles(folder: string, operation: string, names: readonly string[]
     if (names.length > 0) syncDirectory(folder)
     return { ok: true }
   } catch (error) {
-    return failureOf(error, `Could not delete the power-off records for power operation ${operation}`)
+    return toStoreFailure(error, `Could not delete the power-off records for power operation ${operation}`)
   }
 }
 
 function listBreadcrumbs(folder: string): ReturnType<Breadcrumbs['list']> {
-  const marks: Breadcrumb[] = []
+  const breadcrumbs: Breadcrumb[] = []
   const unreadable: string[] = []
-  const names = breadcrumbFileNames(folder)
-  if (names === undefined) return { marks, unreadable: [folder] }
+  const names = listBreadcrumbFiles(folder)
+  if (names === undefined) return { breadcrumbs, unreadable: [folder] }
   for (const name of names) {
     const breadcrumb = readBreadcrumb(folder, name)
     if (breadcrumb === undefined) unreadable.push(name)
-    else marks.push(breadcrumb)
+    else breadcrumbs.push(breadcrumb)
   }
-  return { marks, unreadable }
+  return { breadcrumbs, unreadable }
 }
 
 /** Returns the file names, or undefined if the directory cannot be read. */
-function breadcrumbFileNames(folder: string): string[] | undefined {
+function listBreadcrumbFiles(folder: string): string[] | undefined {
   try {
-    const names = directoryEntries(folder).map(({ name }) => name)
+    const names = listDirectoryEntries(folder).map(({ name }) => name)
     return names.filter((name) => !name.startsWith('.')).sort()
   } catch {
     return undefined
   }
 }
 
-function directoryEntries(folder: string): Dirent[] {
+function listDirectoryEntries(folder: string): Dirent[] {
   try {
     return readdirSync(folder, { withFileTypes: true })
   } catch (error) {
@@ -211,12 +217,12 @@ function directoryEntries(folder: string): Dirent[] {
  * Rewrites a breadcrumb to remove a legacy device ID. A failure is ignored, because the breadcrumb stays valid either
  * way.
  */
-function tryToReplace(file: string, draft: string, text: string): void {
+function tryReplaceFile(file: string, tempFile: string, text: string): void {
   try {
-    writeFileSync(draft, text, { mode: 0o640, flush: true })
-    renameSync(draft, file)
+    writeFileSync(tempFile, text, { mode: 0o640, flush: true })
+    renameSync(tempFile, file)
   } catch {
-    tryRemove(draft)
+    tryRemove(tempFile)
   }
 }
 
@@ -230,9 +236,9 @@ function readBreadcrumb(folder: string, name: string): Breadcrumb | undefined {
     const stat = statSync(file)
     if (!stat.isFile() || stat.size > MAX_BREADCRUMB_BYTES) return undefined
     const text = readFileSync(file, 'utf8')
-    const renewed = replaceLegacyIds(text)
-    if (renewed !== text) tryToReplace(file, join(folder, `.${name}.draft`), renewed)
-    const parsed = breadcrumbSchema.safeParse(fromStoredBreadcrumb(JSON.parse(renewed)))
+    const migratedText = replaceLegacyIds(text)
+    if (migratedText !== text) tryReplaceFile(file, join(folder, `.${name}.draft`), migratedText)
+    const parsed = breadcrumbSchema.safeParse(fromStoredBreadcrumb(JSON.parse(migratedText)))
     return parsed.success ? parsed.data : undefined
   } catch {
     return undefined

@@ -3,11 +3,11 @@ import { fromStoredCollection, fromStoredRow, toStoredCollection, toStoredRow } 
 import {
   type Change,
   DURABLE_COLLECTION_NAMES,
-  type DurableName,
-  mapDurable,
+  type DurableCollectionName,
+  mapDurableCollections,
   type Snapshot,
 } from '../core/state/types.ts'
-import { replaceLegacyIds } from './former-ids.ts'
+import { replaceLegacyIds } from './legacy-ids.ts'
 import { rowValidationError } from './rows.ts'
 
 /**
@@ -16,26 +16,29 @@ import { rowValidationError } from './rows.ts'
  */
 export type UnreadableRow = { readonly collection: string; readonly key: string; readonly reason: string }
 
-export type SnapshotRead = { readonly snapshot: Snapshot; readonly unreadable: readonly UnreadableRow[] }
+export type SnapshotReadResult = { readonly snapshot: Snapshot; readonly unreadable: readonly UnreadableRow[] }
 
 /** Reads all valid persistent rows and lists the unreadable ones. Throws SQLite errors. */
-export function readSnapshot(database: DatabaseSync): SnapshotRead {
+export function readSnapshot(database: DatabaseSync): SnapshotReadResult {
   const unreadable: UnreadableRow[] = []
-  const rows = mapDurable((): [string, unknown][] => [])
+  const rows = mapDurableCollections((): [string, unknown][] => [])
   for (const row of database.prepare('select collection, key, value from entity order by collection, key').iterate()) {
     const storedName = String(row.collection)
     const collection = fromStoredCollection(storedName)
     // Skip collections that only a newer version knows.
     if (!isDurable(collection)) continue
     const key = String(row.key)
-    const read = readRow(collection, row.value)
-    if ('reason' in read) unreadable.push({ collection: storedName, key, reason: read.reason })
-    else rows[collection].push([key, read.value])
+    const parsed = parseRow(collection, row.value)
+    if ('reason' in parsed) unreadable.push({ collection: storedName, key, reason: parsed.reason })
+    else rows[collection].push([key, parsed.value])
   }
-  return { snapshot: mapDurable((name) => Object.fromEntries(rows[name])) as Snapshot, unreadable }
+  return { snapshot: mapDurableCollections((name) => Object.fromEntries(rows[name])) as Snapshot, unreadable }
 }
 
-function readRow(collection: DurableName, text: unknown): { readonly value: unknown } | { readonly reason: string } {
+function parseRow(
+  collection: DurableCollectionName,
+  text: unknown,
+): { readonly value: unknown } | { readonly reason: string } {
   if (typeof text !== 'string') return { reason: 'it is not text' }
   let value: unknown
   try {
@@ -47,7 +50,7 @@ function readRow(collection: DurableName, text: unknown): { readonly value: unkn
   return reason === undefined ? { value } : { reason }
 }
 
-function isDurable(collection: string): collection is DurableName {
+function isDurable(collection: string): collection is DurableCollectionName {
   return (DURABLE_COLLECTION_NAMES as readonly string[]).includes(collection)
 }
 
@@ -58,7 +61,7 @@ export type RowWrite = { readonly collection: string; readonly key: string; read
  * Encodes the persistent part of `changes` as rows. A value that could not be read back is rejected before it is
  * written.
  */
-export function rowsOf(changes: readonly Change[]): { readonly rows: RowWrite[] } | { readonly invalid: string } {
+export function encodeRows(changes: readonly Change[]): { readonly rows: RowWrite[] } | { readonly invalid: string } {
   const rows: RowWrite[] = []
   for (const { collection, key, value } of changes) {
     if (!isDurable(collection)) continue

@@ -1,16 +1,16 @@
 import { afterEach, beforeEach, describe, expect, test } from 'vitest'
 import type { Event } from '../core/state/types.ts'
-import type { At } from '../core/time.ts'
+import type { Instant } from '../core/time.ts'
 import type { EventQuery } from './event-history.ts'
-import { openOrFail, removeDirectory, sampleEvent, temporaryDirectory, timestampAt } from './samples.ts'
+import { createStoreTempDirectory, openOrFail, removeDirectory, sampleEvent, timestampAt } from './samples.ts'
 import type { Store } from './store.ts'
 
 const DAY = 86_400_000
 let directory: string
 let store: Store
-let now: At
+let now: Instant
 beforeEach(() => {
-  directory = temporaryDirectory()
+  directory = createStoreTempDirectory()
   now = timestampAt(0)
   store = openOrFail(directory, { now: () => now, retentionMs: 90 * DAY, maxEvents: 2_000 })
 })
@@ -82,7 +82,7 @@ describe('querying events', () => {
 })
 
 describe('retention', () => {
-  const many = (count: number, at: At) =>
+  const many = (count: number, at: Instant) =>
     store.commit(
       [],
       Array.from({ length: count }, (_, index) => sampleEvent(`${index}`, { at })),

@@ -21,13 +21,13 @@ export type EventQuery = {
   readonly beforeId?: number
   /** Selects the first events after this ID, for following the history. */
   readonly afterId?: number
-  /** The maximum number of events, which is capped at `MAX_PAGE`. */
+  /** The maximum number of events, which is capped at `MAX_PAGE_SIZE`. */
   readonly limit: number
 }
 
 export const MAX_PAGE_SIZE = 10_000
 
-const CONDITIONS = {
+const FILTER_CONDITIONS = {
   host: 'host = ?',
   code: 'code = ?',
   severity: 'severity = ?',
@@ -42,36 +42,36 @@ const CONDITIONS = {
 export function readEvents(database: DatabaseSync, query: EventQuery): StoredEvent[] {
   const conditions: string[] = []
   const values: SQLInputValue[] = []
-  for (const [field, condition] of Object.entries(CONDITIONS)) {
-    const value = query[field as keyof typeof CONDITIONS]
+  for (const [field, condition] of Object.entries(FILTER_CONDITIONS)) {
+    const value = query[field as keyof typeof FILTER_CONDITIONS]
     if (value === undefined) continue
     conditions.push(condition)
     values.push(value)
   }
   const where = conditions.length === 0 ? '' : `where ${conditions.join(' and ')}`
   const limit = Math.max(0, Math.min(Math.trunc(query.limit), MAX_PAGE_SIZE))
-  const following = query.afterId !== undefined
+  const isFollowing = query.afterId !== undefined
   const events = database
-    .prepare(`select * from event ${where} order by id ${following ? 'asc' : 'desc'} limit ?`)
+    .prepare(`select * from event ${where} order by id ${isFollowing ? 'asc' : 'desc'} limit ?`)
     .all(...values, limit)
-    .map(eventOf)
-  return following ? events.toReversed() : events
+    .map(rowToEvent)
+  return isFollowing ? events.toReversed() : events
 }
 
-function eventOf(row: Record<string, SQLOutputValue>): StoredEvent {
+function rowToEvent(row: Record<string, SQLOutputValue>): StoredEvent {
   const event = {
     id: row.id as number,
     code: row.code as EventCode,
     severity: row.severity as Severity,
     at: { wallMs: row.wall_ms as number, bootId: row.boot_id as string, monoMs: row.mono_ms as number },
     sentence: row.sentence as string,
-    ...(row.guards === null ? {} : { guards: guardsOf(row.guards as string) }),
+    ...(row.guards === null ? {} : { guards: parseGuards(row.guards as string) }),
   }
-  const about = { host: row.host, device: row.device, outlet: row.outlet, operation: row.intent }
-  return { ...event, ...Object.fromEntries(Object.entries(about).filter(([, value]) => value !== null)) }
+  const subjectFields = { host: row.host, device: row.device, outlet: row.outlet, operation: row.intent }
+  return { ...event, ...Object.fromEntries(Object.entries(subjectFields).filter(([, value]) => value !== null)) }
 }
 
-function guardsOf(json: string): string[] {
+function parseGuards(json: string): string[] {
   const guards = parseJson(json)
   // One corrupt list must not hide the rest of the history.
   return Array.isArray(guards) ? guards.map(String) : [json]
@@ -88,19 +88,19 @@ export class EventWriter {
   }
 
   append(events: readonly Event[]): void {
-    for (const one of events) {
+    for (const event of events) {
       this.#insert.run(
-        one.at.wallMs,
-        one.at.bootId,
-        one.at.monoMs,
-        one.code,
-        one.severity,
-        one.host ?? null,
-        one.device ?? null,
-        one.outlet ?? null,
-        one.operation ?? null,
-        one.guards === undefined ? null : JSON.stringify(one.guards),
-        one.sentence,
+        event.at.wallMs,
+        event.at.bootId,
+        event.at.monoMs,
+        event.code,
+        event.severity,
+        event.host ?? null,
+        event.device ?? null,
+        event.outlet ?? null,
+        event.operation ?? null,
+        event.guards === undefined ? null : JSON.stringify(event.guards),
+        event.sentence,
       )
     }
   }

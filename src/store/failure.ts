@@ -45,22 +45,22 @@ export type StoreResult<Value = unknown> = Result<Value, StoreFailure>
  * Converts an SQLite or file system error to a failure. `what` starts the message, as in `Could not save the state`.
  * The numbers are SQLite's result codes (https://www.sqlite.org/rescode.html).
  */
-export function failureOf(error: unknown, what: string): StoreFailure {
+export function toStoreFailure(error: unknown, context: string): StoreFailure {
   const { errcode, code, message } = error as { errcode?: number; code?: string; message?: string }
-  const [kind, why] =
+  const [kind, reason] =
     typeof errcode === 'number'
-      ? sqliteReason(errcode, message ?? '')
-      : systemReason(code ?? '', String(message ?? error))
-  return failure(kind, `${what}: ${why}.`)
+      ? classifySqliteError(errcode, message ?? '')
+      : classifySystemError(code ?? '', String(message ?? error))
+  return failure(kind, `${context}: ${reason}.`)
 }
 
 /** The result codes for a short read, a checksum mismatch, and corruption reported by the file system. */
 const CORRUPT_READ_CODES = [522, 8202, 8458]
 /** The result code for a shared-memory file that could not be enlarged. */
-const NO_ROOM_FOR_SHARED_MEMORY = 4874
+const SQLITE_IOERR_SHMSIZE = 4874
 
-function sqliteReason(errcode: number, message: string): [StoreFailureCode, string] {
-  if (errcode === NO_ROOM_FOR_SHARED_MEMORY) return ['full', 'the disk is full']
+function classifySqliteError(errcode: number, message: string): [StoreFailureCode, string] {
+  if (errcode === SQLITE_IOERR_SHMSIZE) return ['full', 'the disk is full']
   if (CORRUPT_READ_CODES.includes(errcode)) return ['corrupt', `the file is damaged (${message}, SQLite ${errcode})`]
   switch (errcode & 0xff) {
     case 3:
@@ -85,7 +85,7 @@ function sqliteReason(errcode: number, message: string): [StoreFailureCode, stri
   }
 }
 
-function systemReason(code: string, message: string): [StoreFailureCode, string] {
+function classifySystemError(code: string, message: string): [StoreFailureCode, string] {
   switch (code) {
     case 'ENOSPC':
     case 'EDQUOT':

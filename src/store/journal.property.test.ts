@@ -2,9 +2,9 @@ import { copyFileSync, existsSync, mkdirSync } from 'node:fs'
 import { join } from 'node:path'
 import fc from 'fast-check'
 import { expect, test } from 'vitest'
-import { PURPOSES } from '../core/state/features/power.ts'
+import { REQUEST_PURPOSES } from '../core/state/features/power.ts'
 import type { Change, Event, Snapshot } from '../core/state/types.ts'
-import { openOrFail, removeDirectory, sampleEvent, temporaryDirectory } from './samples.ts'
+import { createStoreTempDirectory, openOrFail, removeDirectory, sampleEvent } from './samples.ts'
 
 const number = fc.double({ noNaN: true, noDefaultInfinity: true }).map((value) => value + 0)
 const at = fc.record({ wallMs: number, bootId: fc.string(), monoMs: number })
@@ -21,11 +21,11 @@ const request = fc.record({
   id: fc.string(),
   revision: fc.nat(),
   target: fc.string(),
-  purpose: fc.constantFrom(...PURPOSES),
+  purpose: fc.constantFrom(...REQUEST_PURPOSES),
   by: fc.string(),
   reason: fc.string({ unit: 'binary' }),
   goal: fc.constantFrom('on' as const, 'off' as const, 'cycle' as const, 'hands-off' as const),
-  blocks: fc.uniqueArray(fc.constantFrom(...PURPOSES)),
+  blocks: fc.uniqueArray(fc.constantFrom(...REQUEST_PURPOSES)),
   until: fc.oneof(fc.record({ at }), fc.record({ renewedAt: at, ttlMs: number }), fc.constant('release' as const)),
   madeAt: at,
 })
@@ -79,7 +79,7 @@ class Model {
     this.sentences = [...happenings.map(({ sentence }) => sentence).toReversed(), ...this.sentences]
   }
 
-  matches(snapshot: Snapshot): void {
+  linePattern(snapshot: Snapshot): void {
     for (const [collection, rows] of Object.entries(snapshot)) {
       expect(new Map(Object.entries(rows))).toEqual(this.collections.get(collection) ?? new Map())
     }
@@ -98,7 +98,7 @@ function copyOf(directory: string, to: string): string {
 test('the loaded state equals the committed state across restarts, crashes and failed commits', () => {
   fc.assert(
     fc.property(fc.array(step, { minLength: 1, maxLength: 12 }), (steps) => {
-      const root = temporaryDirectory()
+      const root = createStoreTempDirectory()
       let directory = join(root, '0')
       let store = openOrFail(directory)
       const model = new Model()
@@ -121,7 +121,7 @@ test('the loaded state equals the committed state across restarts, crashes and f
             store.close()
             store = openOrFail(directory)
           }
-          model.matches(store.load())
+          model.linePattern(store.load())
           const events = store.events({ limit: 1_000 })
           expect(events.ok && events.events.map(({ sentence }) => sentence)).toEqual(model.sentences)
         }

@@ -2,11 +2,11 @@ import { mkdirSync, readdirSync, readFileSync, writeFileSync } from 'node:fs'
 import { join } from 'node:path'
 import { afterEach, beforeEach, describe, expect, test } from 'vitest'
 import { acquireLock } from './lock.ts'
-import { removeDirectory, temporaryDirectory } from './samples.ts'
+import { createStoreTempDirectory, removeDirectory } from './samples.ts'
 
 let directory: string
 beforeEach(() => {
-  directory = temporaryDirectory()
+  directory = createStoreTempDirectory()
 })
 afterEach(() => removeDirectory(directory))
 

@@ -2,7 +2,7 @@ import { readFileSync, rmSync, writeFileSync } from 'node:fs'
 import { join } from 'node:path'
 import { DatabaseSync } from 'node:sqlite'
 import { failure, type Result } from '../core/result.ts'
-import { failureOf, type StoreFailure } from './failure.ts'
+import { type StoreFailure, toStoreFailure } from './failure.ts'
 import { prepareDirectory } from './state-directory.ts'
 
 export type StateLock = {
@@ -45,14 +45,19 @@ export function acquireLock(directory: string): LockOutcome {
     database.exec('pragma journal_mode = memory; begin exclusive')
   } catch (error) {
     if (database?.isOpen) database.close()
-    return lockFailure(failureOf(error, `Could not acquire the lock ${lockFile}`), directory, lockFile, pidFile)
+    return explainLockFailure(
+      toStoreFailure(error, `Could not acquire the lock ${lockFile}`),
+      directory,
+      lockFile,
+      pidFile,
+    )
   }
   heldLocks.add(database)
   writePidFile(pidFile)
-  return { ok: true, lock: lockOf(database, pidFile) }
+  return { ok: true, lock: createStateLock(database, pidFile) }
 }
 
-function lockOf(database: DatabaseSync, pidFile: string): StateLock {
+function createStateLock(database: DatabaseSync, pidFile: string): StateLock {
   return {
     release() {
       if (!heldLocks.delete(database)) return
@@ -62,17 +67,17 @@ function lockOf(database: DatabaseSync, pidFile: string): StateLock {
   }
 }
 
-function lockFailure(why: StoreFailure, directory: string, lockFile: string, pidFile: string): LockOutcome {
-  if (why.code === 'corrupt') {
+function explainLockFailure(cause: StoreFailure, directory: string, lockFile: string, pidFile: string): LockOutcome {
+  if (cause.code === 'corrupt') {
     return failure(
       'corrupt',
       `The lock file ${lockFile} should be empty but is not. Remove it if no watchdog is running.`,
     )
   }
-  if (why.code !== 'in-use') return why
+  if (cause.code !== 'in-use') return cause
   const pid = readPid(pidFile)
-  const who = pid === undefined ? 'Another watchdog' : `Another watchdog (pid ${pid})`
-  const sentence = `${who} is already using the state directory ${directory}. Two instances would switch the same outlets, so stop the other instance first, or use a separate state directory.`
+  const owner = pid === undefined ? 'Another watchdog' : `Another watchdog (pid ${pid})`
+  const sentence = `${owner} is already using the state directory ${directory}. Two instances would switch the same outlets, so stop the other instance first, or use a separate state directory.`
   return { ...failure('in-use', sentence), pid }
 }
 

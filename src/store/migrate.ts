@@ -2,7 +2,7 @@ import { readdirSync, readFileSync } from 'node:fs'
 import { join } from 'node:path'
 import type { DatabaseSync } from 'node:sqlite'
 import { failure } from '../core/result.ts'
-import { failureOf, type StoreResult } from './failure.ts'
+import { type StoreResult, toStoreFailure } from './failure.ts'
 
 /** One numbered SQL file. For example, `0001-state.sql` brings the schema to version 1. */
 export type Migration = { readonly version: number; readonly name: string; readonly sql: string }
@@ -11,7 +11,7 @@ export type Migration = { readonly version: number; readonly name: string; reado
 export const APPLICATION_ID = 0x70_6d_77_64
 
 /** Returns the migrations that ship with the program, in version order. */
-export function shippedMigrations(): Migration[] {
+export function loadBundledMigrations(): Migration[] {
   const folder = join(import.meta.dirname, 'migrations')
   const names = readdirSync(folder).filter((name) => /^\d{4}-.+\.sql$/.test(name))
   return names.sort().map((name) => ({
@@ -24,7 +24,7 @@ export function shippedMigrations(): Migration[] {
 export type SchemaVersion = { readonly applicationId: number; readonly version: number }
 
 /** Reads the application ID and schema version of a database. Throws SQLite errors. */
-export function schemaVersion(database: DatabaseSync): SchemaVersion {
+export function readSchemaVersion(database: DatabaseSync): SchemaVersion {
   const { application_id: applicationId } = database.prepare('pragma application_id').get() as {
     application_id: number
   }
@@ -33,12 +33,12 @@ export function schemaVersion(database: DatabaseSync): SchemaVersion {
 }
 
 /** Checks that the file belongs to this program and that its schema is not newer than the supported one. */
-export function acceptSchema(file: string, found: SchemaVersion, newest: number): StoreResult {
+export function checkSchemaSupported(file: string, found: SchemaVersion, latestVersion: number): StoreResult {
   if (found.applicationId !== APPLICATION_ID) {
     return failure('foreign', `${file} is another program's database and was left unchanged.`)
   }
-  if (found.version > newest) {
-    const sentence = `The state in ${file} was written by a newer version of this program (schema ${found.version}; this version supports up to ${newest}). Run that version, or restore a backup of the older state.`
+  if (found.version > latestVersion) {
+    const sentence = `The state in ${file} was written by a newer version of this program (schema ${found.version}; this version supports up to ${latestVersion}). Run that version, or restore a backup of the older state.`
     return failure('newer-schema', sentence)
   }
   return { ok: true }
@@ -48,15 +48,15 @@ export function acceptSchema(file: string, found: SchemaVersion, newest: number)
 export function migrate(database: DatabaseSync, migrations: readonly Migration[]): StoreResult {
   for (const { version, name, sql } of migrations) {
     try {
-      if (schemaVersion(database).version >= version) continue
+      if (readSchemaVersion(database).version >= version) continue
       database.exec('begin immediate')
       database.exec(sql)
       database.exec(`pragma application_id = ${APPLICATION_ID}; pragma user_version = ${version}`)
       database.exec('commit')
     } catch (error) {
       if (database.isTransaction) database.exec('rollback')
-      const why = failureOf(error, `The state could not be migrated to schema ${version} (${name})`)
-      return why.code === 'io' ? failure('migration', why.sentence) : why
+      const cause = toStoreFailure(error, `The state could not be migrated to schema ${version} (${name})`)
+      return cause.code === 'io' ? failure('migration', cause.sentence) : cause
     }
   }
   return { ok: true }

@@ -3,12 +3,12 @@ import { DatabaseSync } from 'node:sqlite'
 import { pathToFileURL } from 'node:url'
 import { failure } from '../core/result.ts'
 import type { Snapshot } from '../core/state/types.ts'
-import { type BackupOutcome, backupTo } from './backup.ts'
+import { type BackupOutcome, backUpDatabase } from './backup.ts'
 import { readSnapshot } from './entities.ts'
 import { type EventQuery, readEvents } from './event-history.ts'
-import { failureOf, type StoreFailure, type StoreResult } from './failure.ts'
-import { acceptSchema, type Migration, schemaVersion, shippedMigrations } from './migrate.ts'
-import { stateFile } from './state-directory.ts'
+import { type StoreFailure, type StoreResult, toStoreFailure } from './failure.ts'
+import { checkSchemaSupported, loadBundledMigrations, type Migration, readSchemaVersion } from './migrate.ts'
+import { stateFilePath } from './state-directory.ts'
 import type { EventsOutcome } from './store.ts'
 
 /** Read-only access to a state that no daemon is using, for inspection and backups. */
@@ -31,24 +31,24 @@ export type OpenOfflineResult = StoreResult<{ state: OfflineState }>
  * Opens the state in `directory` read-only. It fails with `in-use` while a daemon is running, which must be queried
  * through its socket instead. A damaged file is rejected and left in place.
  */
-export function openOffline(directory: string, migrations = shippedMigrations()): OpenOfflineResult {
-  const file = stateFile(directory)
-  const what = `Could not read the state file ${file}`
+export function openOffline(directory: string, migrations = loadBundledMigrations()): OpenOfflineResult {
+  const file = stateFilePath(directory)
+  const context = `Could not read the state file ${file}`
   let database: DatabaseSync | undefined
   try {
     const stat = statSync(file)
-    if (stat.size === 0) return failure('corrupt', `${what}: it is empty.`)
+    if (stat.size === 0) return failure('corrupt', `${context}: it is empty.`)
     database = connect(file)
-    const usable = checkDatabase(database, file, migrations)
-    if (usable.ok) return { ok: true, state: stateOf(database, what) }
+    const check = checkDatabase(database, file, migrations)
+    if (check.ok) return { ok: true, state: createOfflineState(database, context) }
     database.close()
-    return usable
+    return check
   } catch (error) {
     if (database?.isOpen) database.close()
-    const why = failureOf(error, what)
-    return why.code === 'in-use'
-      ? failure('in-use', `${what}: a running watchdog is using it. Query that watchdog instead.`)
-      : why
+    const cause = toStoreFailure(error, context)
+    return cause.code === 'in-use'
+      ? failure('in-use', `${context}: a running watchdog is using it. Query that watchdog instead.`)
+      : cause
   }
 }
 
@@ -76,32 +76,32 @@ function isWritable(file: string): boolean {
 }
 
 function checkDatabase(database: DatabaseSync, file: string, migrations: readonly Migration[]): StoreResult {
-  const newest = migrations.at(-1)?.version ?? 0
-  const found = schemaVersion(database)
-  const accepted = acceptSchema(file, found, newest)
-  if (!accepted.ok) return accepted
+  const latestVersion = migrations.at(-1)?.version ?? 0
+  const found = readSchemaVersion(database)
+  const schemaCheck = checkSchemaSupported(file, found, latestVersion)
+  if (!schemaCheck.ok) return schemaCheck
   if (found.version < OLDEST_READABLE_SCHEMA) {
     return failure(
       'older-schema',
       `The state in ${file} is from an older version. Start the watchdog once to migrate it.`,
     )
   }
-  const trouble = database.prepare('pragma quick_check(1)').get()?.quick_check
-  return trouble === 'ok' ? { ok: true } : failure('corrupt', `The state file ${file} is damaged: ${trouble}.`)
+  const integrity = database.prepare('pragma quick_check(1)').get()?.quick_check
+  return integrity === 'ok' ? { ok: true } : failure('corrupt', `The state file ${file} is damaged: ${integrity}.`)
 }
 
-function stateOf(database: DatabaseSync, what: string): OfflineState {
-  const attempt = <T>(read: () => T): T | StoreFailure => {
+function createOfflineState(database: DatabaseSync, context: string): OfflineState {
+  const tryRead = <T>(read: () => T): T | StoreFailure => {
     try {
       return read()
     } catch (error) {
-      return failureOf(error, what)
+      return toStoreFailure(error, context)
     }
   }
   return {
-    load: () => attempt(() => ({ ok: true, snapshot: readSnapshot(database).snapshot })),
-    events: (query) => attempt(() => ({ ok: true, events: readEvents(database, query) })),
-    backup: (target) => backupTo(database, target),
+    load: () => tryRead(() => ({ ok: true, snapshot: readSnapshot(database).snapshot })),
+    events: (query) => tryRead(() => ({ ok: true, events: readEvents(database, query) })),
+    backup: (target) => backUpDatabase(database, target),
     close: () => database.close(),
   }
 }

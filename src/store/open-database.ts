@@ -2,18 +2,21 @@ import { closeSync, fsyncSync, openSync, renameSync, rmSync } from 'node:fs'
 import { dirname } from 'node:path'
 import { DatabaseSync } from 'node:sqlite'
 import { failure, type Result } from '../core/result.ts'
-import { failureOf, type StoreFailure, type StoreResult } from './failure.ts'
-import { acceptSchema, type Migration, migrate, schemaVersion } from './migrate.ts'
+import { type StoreFailure, type StoreResult, toStoreFailure } from './failure.ts'
+import { checkSchemaSupported, type Migration, migrate, readSchemaVersion } from './migrate.ts'
 import { syncDirectory } from './state-directory.ts'
 
 /**
- * `damaged` is a connection that is still open, because closing it would let SQLite modify the file before it is moved
+ * `damagedDatabase` is a connection that is still open, because closing it would let SQLite modify the file before it is moved
  * aside.
  */
-export type OpenDatabaseResult = Result<{ database: DatabaseSync }, StoreFailure & { readonly damaged?: DatabaseSync }>
+export type OpenDatabaseResult = Result<
+  { database: DatabaseSync },
+  StoreFailure & { readonly damagedDatabase?: DatabaseSync }
+>
 
 /** The tables that must exist in the newest schema. */
-export const TABLES = [
+export const REQUIRED_TABLES = [
   'entity',
   'event',
   'quarantine',
@@ -47,34 +50,34 @@ function connect(file: string): DatabaseSync {
 
 /** Opens an existing state file, checks its integrity, and brings its schema up to date. */
 export function openDatabase(file: string, migrations: readonly Migration[]): OpenDatabaseResult {
-  const what = `Could not open the state file ${file}`
+  const context = `Could not open the state file ${file}`
   let database: DatabaseSync | undefined
   try {
     database = connect(file)
-    const usable = checkAndMigrate(database, file, migrations)
-    if (usable.ok) return { ok: true, database }
-    return closeAfterFailure(database, usable)
+    const check = checkAndMigrate(database, file, migrations)
+    if (check.ok) return { ok: true, database }
+    return closeAfterFailure(database, check)
   } catch (error) {
-    return closeAfterFailure(database, failureOf(error, what))
+    return closeAfterFailure(database, toStoreFailure(error, context))
   }
 }
 
-function closeAfterFailure(database: DatabaseSync | undefined, why: StoreFailure): OpenDatabaseResult {
-  if (database?.isOpen !== true) return why
-  if (why.code === 'corrupt') return { ...why, damaged: database }
+function closeAfterFailure(database: DatabaseSync | undefined, cause: StoreFailure): OpenDatabaseResult {
+  if (database?.isOpen !== true) return cause
+  if (cause.code === 'corrupt') return { ...cause, damagedDatabase: database }
   database.close()
-  return why
+  return cause
 }
 
 function checkAndMigrate(database: DatabaseSync, file: string, migrations: readonly Migration[]): StoreResult {
-  const found = schemaVersion(database)
-  const trouble = database
+  const found = readSchemaVersion(database)
+  const integrity = database
     .prepare('pragma quick_check(3)')
     .all()
     .map((row) => String(row.quick_check))
-  if (trouble[0] !== 'ok') return failure('corrupt', `The state file ${file} is damaged: ${trouble.join('; ')}.`)
-  const accepted = acceptSchema(file, found, migrations.at(-1)?.version ?? 0)
-  if (!accepted.ok) return accepted
+  if (integrity[0] !== 'ok') return failure('corrupt', `The state file ${file} is damaged: ${integrity.join('; ')}.`)
+  const schemaCheck = checkSchemaSupported(file, found, migrations.at(-1)?.version ?? 0)
+  if (!schemaCheck.ok) return schemaCheck
   const mode = database.prepare('pragma journal_mode = wal').get()?.journal_mode
   if (mode !== 'wal')
     return failure('io', `The state file ${file} cannot use write-ahead logging (its journal mode is ${mode}).`)
@@ -87,7 +90,7 @@ function checkAndMigrate(database: DatabaseSync, file: string, migrations: reado
       .all()
       .map(({ name }) => name),
   )
-  if (!TABLES.every((name) => tables.has(name))) {
+  if (!REQUIRED_TABLES.every((name) => tables.has(name))) {
     return failure('corrupt', `The state file ${file} is damaged: tables are missing.`)
   }
   return { ok: true }
@@ -98,48 +101,48 @@ function checkAndMigrate(database: DatabaseSync, file: string, migrations: reado
  * under the real name always indicates data loss.
  */
 export function createDatabase(file: string, migrations: readonly Migration[]): StoreResult {
-  const draft = `${file}.new`
-  const what = `Could not create the state file ${file}`
+  const tempFile = `${file}.new`
+  const context = `Could not create the state file ${file}`
   let database: DatabaseSync | undefined
   try {
-    removeTemporaryFiles(draft)
+    removeTemporaryFiles(tempFile)
     // SQLite creates its auxiliary files with the same mode as the database.
-    closeSync(openSync(draft, 'wx', 0o640))
-    database = connect(draft)
+    closeSync(openSync(tempFile, 'wx', 0o640))
+    database = connect(tempFile)
     database.exec('pragma journal_mode = wal; pragma synchronous = full')
     const migrated = migrate(database, migrations)
     database.close()
     if (!migrated.ok) {
-      removeTemporaryFiles(draft)
-      return failure(migrated.code, `${what}. ${migrated.sentence}`)
+      removeTemporaryFiles(tempFile)
+      return failure(migrated.code, `${context}. ${migrated.sentence}`)
     }
-    moveIntoPlace(draft, file)
+    moveIntoPlace(tempFile, file)
     return { ok: true }
   } catch (error) {
     if (database?.isOpen) database.close()
-    tryRemoveTemporaryFiles(draft)
-    return failureOf(error, what)
+    tryRemoveTemporaryFiles(tempFile)
+    return toStoreFailure(error, context)
   }
 }
 
-function moveIntoPlace(draft: string, file: string): void {
-  const fd = openSync(draft, 'r+')
+function moveIntoPlace(tempFile: string, file: string): void {
+  const fd = openSync(tempFile, 'r+')
   try {
     fsyncSync(fd)
   } finally {
     closeSync(fd)
   }
-  renameSync(draft, file)
+  renameSync(tempFile, file)
   syncDirectory(dirname(file))
 }
 
-function removeTemporaryFiles(draft: string): void {
-  for (const suffix of ['', '-wal', '-shm', '-journal']) rmSync(draft + suffix, { force: true })
+function removeTemporaryFiles(tempFile: string): void {
+  for (const suffix of ['', '-wal', '-shm', '-journal']) rmSync(tempFile + suffix, { force: true })
 }
 
-function tryRemoveTemporaryFiles(draft: string): void {
+function tryRemoveTemporaryFiles(tempFile: string): void {
   try {
-    removeTemporaryFiles(draft)
+    removeTemporaryFiles(tempFile)
   } catch {
     // The next start removes the temporary file.
   }

@@ -16,22 +16,22 @@ import { basename, join } from 'node:path'
 import { DatabaseSync } from 'node:sqlite'
 import { afterEach, beforeEach, describe, expect, test } from 'vitest'
 import { alertUpdate } from './alerts/samples.ts'
-import { APPLICATION_ID, shippedMigrations } from './migrate.ts'
+import { APPLICATION_ID, loadBundledMigrations } from './migrate.ts'
 import { openStore } from './open.ts'
 import {
-  hostRecord,
+  createStoreTempDirectory,
   openOrFail,
   putHost,
   removeDirectory,
   sampleEvent,
-  temporaryDirectory,
+  sampleHostRecord,
   timestampAt,
 } from './samples.ts'
 
 let directory: string
 let file: string
 beforeEach(() => {
-  directory = temporaryDirectory()
+  directory = createStoreTempDirectory()
   file = join(directory, 'state.sqlite')
 })
 afterEach(() => removeDirectory(directory))
@@ -83,7 +83,7 @@ function expectRecovered(kept: Record<string, Buffer>): void {
   const again = open()
   if (!again.ok) throw new Error(again.sentence)
   expect(again.found).toEqual({ created: false, unreadable: [] })
-  expect(again.store.load().hosts).toEqual({ pve9: hostRecord('pve9') })
+  expect(again.store.load().hosts).toEqual({ pve9: sampleHostRecord('pve9') })
   again.store.close()
 }
 
@@ -193,7 +193,7 @@ test('a crash during the creation of the first state is harmless', () => {
 test('commits that are only in the WAL survive a crash', () => {
   crashed()
   const store = openOrFail(directory)
-  expect(store.load().hosts).toEqual({ pve1: hostRecord('pve1', 3) })
+  expect(store.load().hosts).toEqual({ pve1: sampleHostRecord('pve1', 3) })
   store.close()
 })
 
@@ -307,7 +307,7 @@ function whyNotAsNobody(): string | undefined {
 }
 
 describe('migrations', () => {
-  const shipped = shippedMigrations()
+  const shipped = loadBundledMigrations()
   const newest = shipped.at(-1)?.version ?? 0
   const next = {
     version: newest + 1,
@@ -323,7 +323,7 @@ describe('migrations', () => {
     closed()
     const opening = open({ migrations: [...shipped, next] })
     if (!opening.ok) throw new Error(opening.sentence)
-    expect(opening.store.load().hosts).toEqual({ pve1: hostRecord('pve1', 3) })
+    expect(opening.store.load().hosts).toEqual({ pve1: sampleHostRecord('pve1', 3) })
     expect(opening.store.commit([], [sampleEvent('after')])).toEqual({ ok: true })
     opening.store.close()
     expect(open()).toMatchObject({ ok: false, code: 'newer-schema' })
@@ -336,7 +336,7 @@ describe('migrations', () => {
     expect(opening).toMatchObject({ ok: false, code: 'migration' })
     expect(opening).toHaveProperty('sentence', expect.stringContaining(`schema ${newest + 1} (9999-note.sql)`))
     const store = openOrFail(directory)
-    expect(store.load().hosts).toEqual({ pve1: hostRecord('pve1', 3) })
+    expect(store.load().hosts).toEqual({ pve1: sampleHostRecord('pve1', 3) })
     store.close()
     expect(readdirSync(directory).map((name) => basename(name))).toEqual(['state.sqlite'])
   })
@@ -344,7 +344,7 @@ describe('migrations', () => {
   test('a state from before the alert tables is migrated completely and accepts alerts', async () => {
     versionOne()
     const store = openOrFail(directory)
-    expect(store.load().hosts).toEqual({ pve1: hostRecord('pve1', 3) })
+    expect(store.load().hosts).toEqual({ pve1: sampleHostRecord('pve1', 3) })
     expect(store.events({ limit: 1 })).toMatchObject({ events: [{ id: 7, sentence: 'before the alerts' }] })
     expect(store.commit([putHost('pve2')], [sampleEvent('after')])).toEqual({ ok: true })
     expect(await store.alerts.accept([alertUpdate()], 1)).toEqual({ ok: true })
@@ -368,7 +368,7 @@ describe('migrations', () => {
     const database = new DatabaseSync(file)
     database.exec(`pragma journal_mode = wal; ${shipped[0]?.sql}`)
     database.exec(`pragma application_id = ${APPLICATION_ID}; pragma user_version = 1`)
-    const host = JSON.stringify(hostRecord('pve1', 3))
+    const host = JSON.stringify(sampleHostRecord('pve1', 3))
     database.prepare(`insert into entity values ('hosts', 'pve1', ?)`).run(host)
     database.exec(
       `insert into event (id, wall_ms, boot_id, mono_ms, code, severity, sentence)

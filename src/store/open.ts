@@ -2,15 +2,15 @@ import { accessSync, constants, existsSync, lstatSync, renameSync } from 'node:f
 import { dirname } from 'node:path'
 import type { DatabaseSync } from 'node:sqlite'
 import { failure } from '../core/result.ts'
-import type { At } from '../core/time.ts'
+import type { Instant } from '../core/time.ts'
 import type { UnreadableAlert } from './alerts/sql.ts'
 import { readSnapshot, type UnreadableRow } from './entities.ts'
-import { failureOf, type StoreResult } from './failure.ts'
-import { scrubLegacyIds } from './former-ids.ts'
-import { type Migration, shippedMigrations } from './migrate.ts'
-import { createDatabase, type OpenDatabaseResult, openDatabase, TABLES } from './open-database.ts'
+import { type StoreResult, toStoreFailure } from './failure.ts'
+import { scrubLegacyIds } from './legacy-ids.ts'
+import { loadBundledMigrations, type Migration } from './migrate.ts'
+import { createDatabase, type OpenDatabaseResult, openDatabase, REQUIRED_TABLES } from './open-database.ts'
 import { DEFAULT_RETENTION } from './retention.ts'
-import { prepareDirectory, stateFile, syncDirectory } from './state-directory.ts'
+import { prepareDirectory, stateFilePath, syncDirectory } from './state-directory.ts'
 import { SqliteStore, type Store } from './store.ts'
 
 export type StoreOptions = {
@@ -27,7 +27,7 @@ export type StoreOptions = {
   readonly maxAlerts?: number
   /** Called for every unreadable alert row after it has been moved to the `quarantine` table. */
   readonly onUnreadableAlert?: (row: UnreadableAlert) => void
-  readonly now: () => At
+  readonly now: () => Instant
   /** Replaces the shipped migrations, for migration tests. */
   readonly migrations?: readonly Migration[]
 }
@@ -58,26 +58,26 @@ export type OpenStoreResult = StoreResult<{ store: Store; found: OpenReport }>
 export function openStore(options: StoreOptions): OpenStoreResult {
   const prepared = prepareDirectory(options.directory)
   if (!prepared.ok) return prepared
-  const file = stateFile(options.directory)
-  const migrations = options.migrations ?? shippedMigrations()
-  const standing = inspectStateFile(file)
-  if (!standing.ok) return standing
-  if (standing.lost !== undefined) return replaceDamagedState(options, file, migrations, standing.lost)
-  if (standing.missing) return createAndOpen(options, file, migrations, { created: true })
-  const opening = openDatabase(file, migrations)
-  if (opening.ok) return buildStore(opening.database, options, file, { created: false })
-  if (opening.code !== 'corrupt') return opening
-  return replaceDamagedState(options, file, migrations, opening.sentence, opening.damaged)
+  const file = stateFilePath(options.directory)
+  const migrations = options.migrations ?? loadBundledMigrations()
+  const inspection = inspectStateFile(file)
+  if (!inspection.ok) return inspection
+  if (inspection.lost !== undefined) return replaceDamagedState(options, file, migrations, inspection.lost)
+  if (inspection.missing) return createAndOpen(options, file, migrations, { created: true })
+  const openResult = openDatabase(file, migrations)
+  if (openResult.ok) return buildStore(openResult.database, options, file, { created: false })
+  if (openResult.code !== 'corrupt') return openResult
+  return replaceDamagedState(options, file, migrations, openResult.sentence, openResult.damagedDatabase)
 }
 
 /** The result of inspecting the state file. `lost` is the reason why its data cannot be recovered. */
-type FileCondition = StoreResult<{ missing: boolean; lost?: string }>
+type StateFileInspection = StoreResult<{ missing: boolean; lost?: string }>
 
 /** The minimum size of a valid database. SQLite treats a shorter file as empty and would discard its journal. */
 const MIN_DATABASE_BYTES = 512
 
 /** Inspects the state file before SQLite opens it. */
-function inspectStateFile(file: string): FileCondition {
+function inspectStateFile(file: string): StateFileInspection {
   const wal = `${file}-wal`
   try {
     const stat = lstatSync(file, { throwIfNoEntry: false })
@@ -92,7 +92,7 @@ function inspectStateFile(file: string): FileCondition {
     const lost = stat.size < MIN_DATABASE_BYTES ? `The state file ${file} is empty or truncated.` : undefined
     return { ok: true, missing: false, lost }
   } catch (error) {
-    return failureOf(error, `Could not open the state file ${file}`)
+    return toStoreFailure(error, `Could not open the state file ${file}`)
   }
 }
 
@@ -100,15 +100,15 @@ function replaceDamagedState(
   options: StoreOptions,
   file: string,
   migrations: readonly Migration[],
-  why: string,
+  reason: string,
   damaged?: DatabaseSync,
 ): OpenStoreResult {
   const moved = moveAside(file, options.now().wallMs)
   // The connection is only closed after the move. SQLite then notices that the file has moved and leaves it and its
   // journal unchanged.
   if (damaged?.isOpen) damaged.close()
-  if (!moved.ok) return failure(moved.code, `${why} ${moved.sentence}`)
-  const sentence = `${why} It was moved to ${moved.movedTo}, and a new state file was created.`
+  if (!moved.ok) return failure(moved.code, `${reason} ${moved.sentence}`)
+  const sentence = `${reason} It was moved to ${moved.movedTo}, and a new state file was created.`
   return createAndOpen(options, file, migrations, {
     created: true,
     recovered: 'corrupt',
@@ -121,14 +121,14 @@ function createAndOpen(
   options: StoreOptions,
   file: string,
   migrations: readonly Migration[],
-  found: Omit<OpenReport, 'unreadable'>,
+  report: Omit<OpenReport, 'unreadable'>,
 ): OpenStoreResult {
   const created = createDatabase(file, migrations)
-  const opening: OpenDatabaseResult = created.ok ? openDatabase(file, migrations) : created
-  if (opening.ok) return buildStore(opening.database, options, file, found)
-  opening.damaged?.close()
-  const before = found.movedAsideTo === undefined ? '' : `The previous state was moved to ${found.movedAsideTo}. `
-  return failure(opening.code, before + opening.sentence)
+  const openResult: OpenDatabaseResult = created.ok ? openDatabase(file, migrations) : created
+  if (openResult.ok) return buildStore(openResult.database, options, file, report)
+  openResult.damagedDatabase?.close()
+  const prefix = report.movedAsideTo === undefined ? '' : `The previous state was moved to ${report.movedAsideTo}. `
+  return failure(openResult.code, prefix + openResult.sentence)
 }
 
 /**
@@ -137,7 +137,7 @@ function createAndOpen(
  */
 function tryToScrubLegacyIds(database: DatabaseSync): void {
   try {
-    scrubLegacyIds(database, TABLES)
+    scrubLegacyIds(database, REQUIRED_TABLES)
   } catch {
     // Any problem with the file is reported by the next operation that needs it.
   }
@@ -147,7 +147,7 @@ function buildStore(
   database: DatabaseSync,
   options: StoreOptions,
   file: string,
-  found: Omit<OpenReport, 'unreadable'>,
+  report: Omit<OpenReport, 'unreadable'>,
 ): OpenStoreResult {
   const { retentionMs = DEFAULT_RETENTION.retentionMs, maxEvents = DEFAULT_RETENTION.maxEvents } = options
   try {
@@ -156,10 +156,10 @@ function buildStore(
     const { now, maxAlerts, onUnreadableAlert } = options
     const limits = { retentionMs, maxEvents, maxAlerts }
     const store = new SqliteStore(database, { file, ...limits, now, unreadable, onUnreadableAlert })
-    return { ok: true, store, found: { ...found, unreadable } }
+    return { ok: true, store, found: { ...report, unreadable } }
   } catch (error) {
     database.close()
-    return failureOf(error, `Could not read the state file ${file}`)
+    return toStoreFailure(error, `Could not read the state file ${file}`)
   }
 }
 
@@ -183,7 +183,7 @@ function moveAside(file: string, wallMs: number): StoreResult<{ movedTo: string 
     syncDirectory(dirname(file))
     return { ok: true, movedTo }
   } catch (error) {
-    return failureOf(error, `Could not move the unusable state file ${file} aside`)
+    return toStoreFailure(error, `Could not move the unusable state file ${file} aside`)
   }
 }
 

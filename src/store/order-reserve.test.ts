@@ -12,7 +12,7 @@ import { ManualClock } from '../engine/testing/manual-clock.ts'
 import type { Journal } from '../ports/journal.ts'
 import { openStore } from './open.ts'
 import { JournalWithReserve } from './order-reserve.ts'
-import { unavailableStore } from './unavailable.ts'
+import { createUnavailableStore } from './unavailable.ts'
 
 const HOST = POLICY.hosts[0]?.name ?? ''
 const FULL = failure('full', 'The disk is full.')
@@ -118,6 +118,6 @@ test('a process that could not open its state keeps the reserve as it is', async
   const engine = restart()
   disk.isFull = true
   await engine.order(PAUSE)
-  expect(await restart(unavailableStore('state', FULL)).order(MAINTENANCE)).toMatchObject({ code: 'not-stored' })
+  expect(await restart(createUnavailableStore('state', FULL)).order(MAINTENANCE)).toMatchObject({ code: 'not-stored' })
   expect(holds(restart())).toEqual(['rack'])
 })

@@ -7,7 +7,7 @@ import { failure } from '../core/result.ts'
 import { fromStoredCollection, fromStoredRow, toStoredCollection, toStoredRow } from '../core/state/stored-names.ts'
 import { type Change, DURABLE_COLLECTION_NAMES, type Event, type Snapshot } from '../core/state/types.ts'
 import type { CommitOutcome, Journal } from '../ports/journal.ts'
-import { failureOf } from './failure.ts'
+import { toStoreFailure } from './failure.ts'
 import { rowValidationError } from './rows.ts'
 import { syncDirectory } from './state-directory.ts'
 
@@ -67,8 +67,10 @@ export class JournalWithReserve implements Journal {
     const snapshot = loaded as Snapshot
     // If the process crashed after a commit but before clearing the reserve file, that file holds an outdated ID
     // counter. The higher counter from the database is used in that case.
-    const [before, after] = [stored.meta.meta, snapshot.meta.meta]
-    return before !== undefined && before.nextId > (after?.nextId ?? 0) ? { ...snapshot, meta: stored.meta } : snapshot
+    const [storedMeta, mergedMeta] = [stored.meta.meta, snapshot.meta.meta]
+    return storedMeta !== undefined && storedMeta.nextId > (mergedMeta?.nextId ?? 0)
+      ? { ...snapshot, meta: stored.meta }
+      : snapshot
   }
 
   commit(changes: readonly Change[], events: readonly Event[], incoming?: readonly InboxItem[]): CommitOutcome {
@@ -81,13 +83,13 @@ export class JournalWithReserve implements Journal {
     return outcome
   }
 
-  reserve(changes: readonly Change[]): CommitOutcome {
+  commitToReserve(changes: readonly Change[]): CommitOutcome {
     // Refuse if the database never opened, because these rows were then computed from an empty state and would
     // overwrite the real ones.
     const opened = this.#journal.commit([], [])
     if (!opened.ok) return opened
-    const byRow = new Map([...this.#rows, ...changes].map((row) => [`${row.collection}/${row.key}`, row]))
-    const rows = [...byRow.values()]
+    const rowsByKey = new Map([...this.#rows, ...changes].map((row) => [`${row.collection}/${row.key}`, row]))
+    const rows = [...rowsByKey.values()]
     const written = this.#write(rows)
     if (written.ok) this.#rows = rows
     else this.#isReady = false
@@ -99,17 +101,18 @@ export class JournalWithReserve implements Journal {
   }
 
   #write(rows: readonly Change[]): CommitOutcome {
-    const what = `Could not write the fallback state file ${this.#file}`
+    const context = `Could not write the fallback state file ${this.#file}`
     const sequence = this.#sequence + 1
     const storedRows = rows.map(({ collection, key, value }) => ({
       collection: toStoredCollection(collection),
       key,
       value: toStoredRow(collection, value),
     }))
-    const packed = gzipSync(JSON.stringify({ sequence, rows: storedRows }))
-    if (LENGTH_BYTES + packed.length > SLOT_BYTES) return failure('full', `${what}: the data does not fit in the file.`)
-    const slot = Buffer.concat([Buffer.alloc(LENGTH_BYTES), packed])
-    slot.writeUInt32BE(packed.length)
+    const compressed = gzipSync(JSON.stringify({ sequence, rows: storedRows }))
+    if (LENGTH_BYTES + compressed.length > SLOT_BYTES)
+      return failure('full', `${context}: the data does not fit in the file.`)
+    const slot = Buffer.concat([Buffer.alloc(LENGTH_BYTES), compressed])
+    slot.writeUInt32BE(compressed.length)
     try {
       const fd = openSync(this.#file, constants.O_RDWR | constants.O_CREAT, 0o640)
       try {
@@ -126,7 +129,7 @@ export class JournalWithReserve implements Journal {
         closeSync(fd)
       }
     } catch (error) {
-      return failureOf(error, what)
+      return toStoreFailure(error, context)
     }
     this.#sequence = sequence
     return { ok: true }
@@ -134,7 +137,8 @@ export class JournalWithReserve implements Journal {
 }
 
 function writeAt(fd: number, bytes: Buffer, position: number): void {
-  for (let done = 0; done < bytes.length; ) done += writeSync(fd, bytes, done, bytes.length - done, position + done)
+  for (let offset = 0; offset < bytes.length; )
+    offset += writeSync(fd, bytes, offset, bytes.length - offset, position + offset)
 }
 
 /** Returns the complete slots, or none if the file is missing or unreadable. */
@@ -142,8 +146,8 @@ function readSlots(file: string): Slot[] {
   return [0, SLOT_BYTES].flatMap((position) => {
     try {
       const slot = readFileSync(file).subarray(position)
-      const packed = slot.subarray(LENGTH_BYTES, LENGTH_BYTES + slot.readUInt32BE())
-      return [slotSchema.parse(JSON.parse(gunzipSync(packed).toString())) as Slot]
+      const compressed = slot.subarray(LENGTH_BYTES, LENGTH_BYTES + slot.readUInt32BE())
+      return [slotSchema.parse(JSON.parse(gunzipSync(compressed).toString())) as Slot]
     } catch {
       return []
     }

@@ -6,8 +6,8 @@ import { fromStoredCollection, fromStoredRow, fromStoredState } from '../core/st
 import { type Change, DURABLE_COLLECTION_NAMES } from '../core/state/types.ts'
 import { openOffline } from './offline.ts'
 import { openStore } from './open.ts'
-import { removeDirectory, temporaryDirectory, timestampAt } from './samples.ts'
-import { stateFile } from './state-directory.ts'
+import { createStoreTempDirectory, removeDirectory, timestampAt } from './samples.ts'
+import { stateFilePath } from './state-directory.ts'
 
 const ALL = { limit: 1_000 }
 const NODES = ['pve1', 'pve2', 'pve3', 'pve4'].map((node) => ({ cluster: 'main', node }))
@@ -23,9 +23,9 @@ function query(file: string, sql: string) {
 
 /** Unpacks a fixture into a new state directory. */
 function copyOf(name: string, folder: string) {
-  const directory = temporaryDirectory()
+  const directory = createStoreTempDirectory()
   onTestFinished(() => removeDirectory(directory))
-  const file = stateFile(directory)
+  const file = stateFilePath(directory)
   const fixture = new URL(`../../test/fixtures/state/${folder}/state-${name}.db.gz`, import.meta.url)
   writeFileSync(file, gunzipSync(readFileSync(fixture)))
   return { directory, file }
@@ -38,11 +38,11 @@ function open(directory: string) {
   return opening
 }
 
-/** Opens a copy of a fixture. `stored` holds the core's rows as the released version wrote them. */
+/** Opens a copy of a fixture. `isCommitted` holds the core's rows as the released version wrote them. */
 function openReleased(name: string) {
   const { directory, file } = copyOf(name, 'schema-3')
-  const stored = query(file, 'select collection, key, value from entity')
-  return { ...open(directory), stored }
+  const isCommitted = query(file, 'select collection, key, value from entity')
+  return { ...open(directory), isCommitted }
 }
 
 /** Returns the alert store's records of one kind, by key. */
@@ -55,12 +55,12 @@ test.each([
   ['cycling', { entities: 34, events: 269, incidents: 32, timeline: 161, deliveries: 65, reboots: 4 }],
   ['power-failure', { entities: 27, events: 232, incidents: 24, timeline: 111, deliveries: 42, reboots: 1 }],
 ])('the state "%s" of schema 3 opens without quarantining any row', (name, counts) => {
-  const { store, found, stored } = openReleased(name)
+  const { store, found, isCommitted } = openReleased(name)
   expect(found).toEqual({ created: false, unreadable: [] })
 
   const snapshot = store.load()
-  expect(stored).toHaveLength(counts.entities)
-  for (const { collection, key, value } of stored) {
+  expect(isCommitted).toHaveLength(counts.entities)
+  for (const { collection, key, value } of isCommitted) {
     const name = fromStoredCollection(String(collection))
     expect(snapshot).toHaveProperty([name, String(key)], fromStoredRow(name, JSON.parse(String(value))))
   }
@@ -74,7 +74,7 @@ test.each([
     expect(incidents).toHaveLength(counts.incidents)
     expect(incidents.flatMap(({ id }) => rows.timeline(id, ALL.limit))).toHaveLength(counts.timeline)
     expect(store.alerts.listDeliveries({ ...ALL, states: ['delivered', 'merged'] })).toHaveLength(counts.deliveries)
-    expect(rows.messageOf('discord', 10)?.incidents).toContain(10)
+    expect(rows.findPostedMessage('discord', 10)?.incidents).toContain(10)
     expect(rows.kept('channel')).toMatchObject([['discord', { failures: 0 }]])
     expect(rows.kept('drill')).toEqual([['state', { dueMs: expect.any(Number) }]])
   })
@@ -176,7 +176,7 @@ test.each([
   const changes = DURABLE_COLLECTION_NAMES.flatMap((collection) =>
     Object.entries(snapshot[collection]).map(([key, value]) => ({ collection, key, value }) as Change),
   )
-  const directory = temporaryDirectory()
+  const directory = createStoreTempDirectory()
   onTestFinished(() => removeDirectory(directory))
   const { store } = open(directory)
   expect(store.commit(changes, [])).toEqual({ ok: true })

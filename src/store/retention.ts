@@ -1,6 +1,6 @@
 import type { DatabaseSync, StatementSync } from 'node:sqlite'
-import type { At } from '../core/time.ts'
-import { ClockStability } from './even-clock.ts'
+import type { Instant } from '../core/time.ts'
+import { ClockStability } from './clock-stability.ts'
 
 export type RetentionLimits = {
   /** Events older than this are removed. */
@@ -21,7 +21,7 @@ const MAX_BATCHES = 10
  * ID order, up to the first one within the age limit, so events written while the clock showed 1970 stay with their
  * neighbors.
  */
-export class Retention {
+export class EventRetention {
   readonly #limits: RetentionLimits
   readonly #selectFirstUnexpired: StatementSync
   readonly #selectIdRange: StatementSync
@@ -43,27 +43,27 @@ export class Retention {
    * Removes old events. `more` is true if rows remain for the next call. Throws SQLite errors, in which case committed
    * batches stay removed.
    */
-  prune(now: At): { readonly removed: number; readonly more: boolean } {
-    const keepFrom = this.#lowestIdToKeep(now)
+  prune(now: Instant): { readonly removed: number; readonly more: boolean } {
+    const keepFromId = this.#lowestIdToKeep(now)
     let removed = 0
     for (let batch = 0; batch < MAX_BATCHES; batch += 1) {
       const { first } = this.#selectIdRange.get() as { first: number | null }
-      if (first === null || first >= keepFrom) return { removed, more: false }
-      removed += Number(this.#remove.run(keepFrom, BATCH_SIZE).changes)
+      if (first === null || first >= keepFromId) return { removed, more: false }
+      removed += Number(this.#remove.run(keepFromId, BATCH_SIZE).changes)
     }
     const { first } = this.#selectIdRange.get() as { first: number | null }
-    return { removed, more: first !== null && first < keepFrom }
+    return { removed, more: first !== null && first < keepFromId }
   }
 
   /** Returns the lowest ID to keep. */
-  #lowestIdToKeep(now: At): number {
+  #lowestIdToKeep(now: Instant): number {
     const { last } = this.#selectIdRange.get() as { last: number | null }
     if (last === null) return 0
-    const byCount = last - this.#limits.maxEvents + 1
-    if (!this.#clock.isStable(now)) return byCount
-    const young = this.#selectFirstUnexpired.get(now.wallMs - this.#limits.retentionMs, now.wallMs) as
+    const lowestIdByCount = last - this.#limits.maxEvents + 1
+    if (!this.#clock.isStable(now)) return lowestIdByCount
+    const firstUnexpired = this.#selectFirstUnexpired.get(now.wallMs - this.#limits.retentionMs, now.wallMs) as
       | { id: number }
       | undefined
-    return Math.max(byCount, young?.id ?? byCount)
+    return Math.max(lowestIdByCount, firstUnexpired?.id ?? lowestIdByCount)
   }
 }

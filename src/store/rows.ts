@@ -1,7 +1,7 @@
 import { z } from 'zod'
-import { PURPOSES } from '../core/state/features/power.ts'
+import { REQUEST_PURPOSES } from '../core/state/features/power.ts'
 import { HOST_STEPS } from '../core/state/features/updates.ts'
-import type { DurableCollections, DurableName } from '../core/state/types.ts'
+import type { DurableCollectionName, DurableCollections } from '../core/state/types.ts'
 
 /**
  * These schemas check the fields of persistent rows that the core relies on. They are loose on purpose, so unknown
@@ -10,10 +10,10 @@ import type { DurableCollections, DurableName } from '../core/state/types.ts'
 const timestampSchema = z.looseObject({ wallMs: z.number(), bootId: z.string(), monoMs: z.number() })
 const timedNoteSchema = z.looseObject({ at: timestampSchema, sentence: z.string() })
 const failureSchema = z.looseObject({ code: z.string(), sentence: z.string() })
-const deviceRef = z.looseObject({ device: z.string(), outlet: z.string() })
+const outletRefSchema = z.looseObject({ device: z.string(), outlet: z.string() })
 const readingSchema = z.looseObject({ state: z.enum(['on', 'off', 'unknown']), at: timestampSchema })
 
-const hosts = z.looseObject({
+const hostRowSchema = z.looseObject({
   host: z.string(),
   outage: z
     .looseObject({
@@ -65,22 +65,22 @@ const requestExpirySchema = z.union([
   z.literal('release'),
 ])
 
-const requests = z.looseObject({
+const requestRowSchema = z.looseObject({
   id: z.string(),
   revision: z.number(),
   target: z.string(),
-  purpose: z.enum(PURPOSES),
+  purpose: z.enum(REQUEST_PURPOSES),
   by: z.string(),
   reason: z.string(),
   goal: z.enum(['on', 'off', 'cycle', 'hands-off']),
-  blocks: z.array(z.enum(PURPOSES)).readonly(),
+  blocks: z.array(z.enum(REQUEST_PURPOSES)).readonly(),
   until: requestExpirySchema,
   madeAt: timestampSchema,
   holdMs: z.number().optional(),
 })
 
 const outletStepSchema = z.looseObject({
-  ref: deviceRef,
+  ref: outletRefSchema,
   before: readingSchema.optional(),
   last: readingSchema.optional(),
   step: z.enum(['planned', 'arming', 'turning-off', 'off', 'turning-on', 'settling', 'on']),
@@ -95,11 +95,11 @@ const outletStepSchema = z.looseObject({
   lastError: failureSchema.optional(),
 })
 
-const operations = z.looseObject({
+const operationRowSchema = z.looseObject({
   id: z.string(),
   target: z.string(),
   kind: z.enum(['cycle', 'off', 'on']),
-  purpose: z.enum(PURPOSES),
+  purpose: z.enum(REQUEST_PURPOSES),
   reason: z.string(),
   level: z.number(),
   epoch: z.number(),
@@ -120,11 +120,11 @@ const operations = z.looseObject({
   turningOnSince: timestampSchema.optional(),
 })
 
-const commands = z.looseObject({
+const commandRowSchema = z.looseObject({
   id: z.string(),
   operation: z.string(),
   outletIndex: z.number(),
-  ref: deviceRef,
+  ref: outletRefSchema,
   op: z.enum(['identify', 'read', 'arm', 'disarm', 'off', 'on']),
   attempt: z.number(),
   epoch: z.number(),
@@ -132,7 +132,7 @@ const commands = z.looseObject({
   armSeconds: z.number().optional(),
 })
 
-const pins = z.looseObject({
+const pinRowSchema = z.looseObject({
   device: z.string(),
   deviceId: z.string(),
   model: z.string(),
@@ -141,7 +141,7 @@ const pins = z.looseObject({
   outlets: z.array(z.string()).readonly().optional(),
 })
 
-const outlets = z.looseObject({
+const outletRowSchema = z.looseObject({
   key: z.string(),
   manuallyOffSince: timestampSchema.optional(),
   tripped: z.string().optional(),
@@ -149,7 +149,7 @@ const outlets = z.looseObject({
   lastState: z.enum(['on', 'off', 'unknown']).optional(),
 })
 
-const alerts = z.looseObject({
+const alertRowSchema = z.looseObject({
   key: z.string(),
   name: z.string(),
   subject: z.string(),
@@ -178,7 +178,7 @@ const retryStateSchema = z.looseObject({
   nextAt: timestampSchema.optional(),
 })
 
-const upsUnits = z.looseObject({
+const upsUnitRowSchema = z.looseObject({
   unit: z.string(),
   supply: z.enum(['mains', 'battery', 'unknown']),
   since: timestampSchema,
@@ -190,7 +190,7 @@ const upsUnits = z.looseObject({
   runtimeMs: z.number().optional(),
 })
 
-const powerOutages = z.looseObject({
+const powerOutageRowSchema = z.looseObject({
   id: z.string(),
   startedAt: timestampSchema,
   phase: z.enum(['on-battery', 'returning', 'over']),
@@ -264,7 +264,7 @@ const powerOutages = z.looseObject({
   timeline: z.array(timedNoteSchema).readonly(),
 })
 
-const learnedTimes = z.looseObject({ key: z.string(), tookMs: z.array(z.number()).readonly() })
+const learnedTimeRowSchema = z.looseObject({ key: z.string(), tookMs: z.array(z.number()).readonly() })
 
 const stringListSchema = z.array(z.string()).readonly()
 
@@ -289,7 +289,7 @@ const updatedHostSchema = z.looseObject({
   notes: stringListSchema,
 })
 
-const updateRuns = z.looseObject({
+const updateRunRowSchema = z.looseObject({
   id: z.string(),
   startedAt: timestampSchema,
   turn: z.number(),
@@ -299,7 +299,7 @@ const updateRuns = z.looseObject({
   ended: timedNoteSchema.optional(),
 })
 
-const disarms = z
+const disarmRowSchema = z
   .looseObject({
     cluster: z.string(),
     node: z.string(),
@@ -320,7 +320,7 @@ const disarms = z
     message: 'a temporary disarm has no deadline',
   })
 
-const guestRecords = z.looseObject({
+const guestRowSchema = z.looseObject({
   counts: z.looseObject({ watchdog: z.number(), probable: z.number(), recovery: z.number() }),
   last: z.looseObject({ at: timestampSchema, seenBy: stringListSchema, unlogged: z.number() }).optional(),
   lines: stringListSchema,
@@ -329,7 +329,7 @@ const guestRecords = z.looseObject({
   run: z.looseObject({ answeredAt: stringListSchema.optional() }),
 })
 
-const meta = z.looseObject({
+const metaRowSchema = z.looseObject({
   key: z.literal('meta'),
   epoch: z.number(),
   nextId: z.number(),
@@ -344,34 +344,34 @@ const meta = z.looseObject({
 })
 
 export const ROW_SCHEMAS = {
-  hosts,
-  requests,
-  operations,
-  commands,
-  pins,
-  outlets,
-  alerts,
-  upsUnits,
-  powerOutages,
-  learnedTimes,
-  updateRuns,
-  disarms,
-  guestRecords,
-  meta,
+  hosts: hostRowSchema,
+  requests: requestRowSchema,
+  operations: operationRowSchema,
+  commands: commandRowSchema,
+  pins: pinRowSchema,
+  outlets: outletRowSchema,
+  alerts: alertRowSchema,
+  upsUnits: upsUnitRowSchema,
+  powerOutages: powerOutageRowSchema,
+  learnedTimes: learnedTimeRowSchema,
+  updateRuns: updateRunRowSchema,
+  disarms: disarmRowSchema,
+  guestRecords: guestRowSchema,
+  meta: metaRowSchema,
 } as const
 
 /** A compile-time check that the schemas accept every record that the core can produce. */
 type RejectedCollections = {
-  [C in DurableName]: DurableCollections[C][string] extends z.input<(typeof ROW_SCHEMAS)[C]> ? never : C
-}[DurableName]
+  [C in DurableCollectionName]: DurableCollections[C][string] extends z.input<(typeof ROW_SCHEMAS)[C]> ? never : C
+}[DurableCollectionName]
 const schemasAcceptAll: [RejectedCollections] extends [never] ? true : RejectedCollections = true
 void schemasAcceptAll
 
 /** Returns the reason why a row is invalid, or undefined if it is valid. */
-export function rowValidationError(collection: DurableName, value: unknown): string | undefined {
+export function rowValidationError(collection: DurableCollectionName, value: unknown): string | undefined {
   const parsed = ROW_SCHEMAS[collection].safeParse(value)
   if (parsed.success) return undefined
   const issue = parsed.error.issues[0]
-  const where = issue?.path.join('.') ?? ''
-  return where === '' ? (issue?.message ?? 'unreadable') : `${where}: ${issue?.message}`
+  const path = issue?.path.join('.') ?? ''
+  return path === '' ? (issue?.message ?? 'unreadable') : `${path}: ${issue?.message}`
 }

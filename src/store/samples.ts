@@ -3,7 +3,7 @@ import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import type { PowerOperation, PowerRequest } from '../core/state/features/power.ts'
 import type { Change, Event, HostRecord } from '../core/state/types.ts'
-import type { At } from '../core/time.ts'
+import type { Instant } from '../core/time.ts'
 import type { Breadcrumb } from '../ports/journal.ts'
 import { openStore, type StoreOptions } from './open.ts'
 import type { Store } from './store.ts'
@@ -11,11 +11,11 @@ import type { Store } from './store.ts'
 /** The wall clock time from which the sample records for the store's tests are dated. */
 export const BASE_WALL_MS = Date.UTC(2026, 0, 15, 3, 0, 0)
 
-export function timestampAt(ms: number): At {
+export function timestampAt(ms: number): Instant {
   return { wallMs: BASE_WALL_MS + ms, bootId: 'boot-1', monoMs: 1000.25 + ms }
 }
 
-export function temporaryDirectory(): string {
+export function createStoreTempDirectory(): string {
   return mkdtempSync(join(tmpdir(), 'watchdog-store-'))
 }
 
@@ -23,21 +23,21 @@ export function removeDirectory(directory: string): void {
   rmSync(directory, { recursive: true, force: true })
 }
 
-export function openOrFail(directory: string, more: Partial<StoreOptions> = {}): Store {
-  const opening = openStore({ directory, now: () => timestampAt(0), ...more })
-  if (!opening.ok) throw new Error(opening.sentence)
-  return opening.store
+export function openOrFail(directory: string, overrides: Partial<StoreOptions> = {}): Store {
+  const result = openStore({ directory, now: () => timestampAt(0), ...overrides })
+  if (!result.ok) throw new Error(result.sentence)
+  return result.store
 }
 
-export function hostRecord(host: string, cycles = 0): HostRecord {
+export function sampleHostRecord(host: string, cycles = 0): HostRecord {
   return { host, cycleTimes: Array.from({ length: cycles }, (_, index) => timestampAt(index)) }
 }
 
 export function putHost(host: string, cycles = 0): Change {
-  return { collection: 'hosts', key: host, value: hostRecord(host, cycles) }
+  return { collection: 'hosts', key: host, value: sampleHostRecord(host, cycles) }
 }
 
-export const request: PowerRequest = {
+export const samplePowerRequest: PowerRequest = {
   id: 'c1',
   revision: 1,
   target: 'pve1',
@@ -50,7 +50,7 @@ export const request: PowerRequest = {
   madeAt: timestampAt(0),
 }
 
-export const operation: PowerOperation = {
+export const samplePowerOperation: PowerOperation = {
   id: 'i1',
   target: 'pve1',
   kind: 'cycle',
@@ -67,11 +67,11 @@ export const operation: PowerOperation = {
   holdMs: 600_000,
 }
 
-export function sampleEvent(sentence: string, more: Partial<Event> = {}): Event {
-  return { code: 'host-down', severity: 'critical', at: timestampAt(0), host: 'pve1', sentence, ...more }
+export function sampleEvent(sentence: string, overrides: Partial<Event> = {}): Event {
+  return { code: 'host-down', severity: 'critical', at: timestampAt(0), host: 'pve1', sentence, ...overrides }
 }
 
-export function breadcrumb(more: Partial<Breadcrumb> = {}): Breadcrumb {
+export function sampleBreadcrumb(overrides: Partial<Breadcrumb> = {}): Breadcrumb {
   return {
     operation: 'i1',
     target: 'pve1',
@@ -82,6 +82,6 @@ export function breadcrumb(more: Partial<Breadcrumb> = {}): Breadcrumb {
     bootId: 'boot-1',
     offAtMonoMs: 5.5,
     holdMs: 600_000,
-    ...more,
+    ...overrides,
   }
 }

@@ -1,9 +1,9 @@
 import { accessSync, closeSync, constants, existsSync, fsyncSync, mkdirSync, openSync, statSync } from 'node:fs'
 import { dirname, join } from 'node:path'
 import { failure } from '../core/result.ts'
-import { failureOf, type StoreResult } from './failure.ts'
+import { type StoreResult, toStoreFailure } from './failure.ts'
 
-export const stateFile = (directory: string): string => join(directory, 'state.sqlite')
+export const stateFilePath = (directory: string): string => join(directory, 'state.sqlite')
 
 /** Syncs `directory`, so that files that were created, renamed or removed in it survive a power cut. */
 export function syncDirectory(directory: string): void {
@@ -34,13 +34,13 @@ function firstMissingAncestor(directory: string): string {
 
 /** Creates the state directory if necessary, and checks that it is writable. */
 export function prepareDirectory(directory: string): StoreResult {
-  const what = `Cannot use the state directory ${directory}`
+  const context = `Cannot use the state directory ${directory}`
   try {
     ensureDirectory(directory)
-    if (!statSync(directory).isDirectory()) return failure('not-a-directory', `${what}: it is not a directory.`)
+    if (!statSync(directory).isDirectory()) return failure('not-a-directory', `${context}: it is not a directory.`)
     accessSync(directory, constants.R_OK | constants.W_OK | constants.X_OK)
     return { ok: true }
   } catch (error) {
-    return failureOf(error, what)
+    return toStoreFailure(error, context)
   }
 }

@@ -4,25 +4,25 @@ import { DatabaseSync } from 'node:sqlite'
 import { afterEach, beforeEach, describe, expect, test } from 'vitest'
 import { EMPTY_SNAPSHOT as EMPTY } from '../core/state/initial.ts'
 import type { Change } from '../core/state/types.ts'
-import { shippedMigrations } from './migrate.ts'
+import { loadBundledMigrations } from './migrate.ts'
 import { openStore } from './open.ts'
 import { openDatabase } from './open-database.ts'
 import {
-  hostRecord,
+  createStoreTempDirectory,
   openOrFail,
-  operation,
   putHost,
   removeDirectory,
-  request,
   sampleEvent,
-  temporaryDirectory,
+  sampleHostRecord,
+  samplePowerOperation,
+  samplePowerRequest,
   timestampAt,
 } from './samples.ts'
-import { SqliteStore, StateUnreadable } from './store.ts'
+import { SqliteStore, StateUnreadableError } from './store.ts'
 
 let directory: string
 beforeEach(() => {
-  directory = temporaryDirectory()
+  directory = createStoreTempDirectory()
 })
 afterEach(() => removeDirectory(directory))
 
@@ -57,8 +57,8 @@ describe('commit and load', () => {
     const changes: Change[] = [
       putHost('pve1', 2),
       putHost('pve2'),
-      { collection: 'requests', key: 'c1', value: request },
-      { collection: 'operations', key: 'i1', value: operation },
+      { collection: 'requests', key: 'c1', value: samplePowerRequest },
+      { collection: 'operations', key: 'i1', value: samplePowerOperation },
       { collection: 'meta', key: 'meta', value: { key: 'meta', epoch: 3, nextId: 17 } },
     ]
     expect(store.commit(changes, [sampleEvent('planned')])).toEqual({ ok: true })
@@ -67,9 +67,9 @@ describe('commit and load', () => {
     const again = openOrFail(directory)
     expect(again.load()).toEqual({
       ...EMPTY,
-      hosts: { pve1: hostRecord('pve1', 2) },
-      requests: { c1: request },
-      operations: { i1: operation },
+      hosts: { pve1: sampleHostRecord('pve1', 2) },
+      requests: { c1: samplePowerRequest },
+      operations: { i1: samplePowerOperation },
       meta: { meta: { key: 'meta', epoch: 3, nextId: 17 } },
     })
     expect(eventsOf(again)).toEqual(['planned'])
@@ -79,7 +79,7 @@ describe('commit and load', () => {
   test('the last of several changes to one key in a commit wins', () => {
     const store = openOrFail(directory)
     store.commit([putHost('pve1', 1), { collection: 'hosts', key: 'pve1', value: undefined }, putHost('pve1', 5)], [])
-    expect(store.load().hosts.pve1).toEqual(hostRecord('pve1', 5))
+    expect(store.load().hosts.pve1).toEqual(sampleHostRecord('pve1', 5))
     store.close()
   })
 
@@ -112,7 +112,7 @@ describe('commit and load', () => {
 describe('a failing commit', () => {
   test('a record that could not be read back is refused before it is written', () => {
     const store = openOrFail(directory)
-    const broken = { ...operation, holdMs: Number.NaN }
+    const broken = { ...samplePowerOperation, holdMs: Number.NaN }
     const outcome = store.commit(
       [putHost('pve1'), { collection: 'operations', key: 'i1', value: broken }],
       [sampleEvent('x')],
@@ -141,7 +141,7 @@ describe('a failing commit', () => {
     expect(store.prune()).toMatchObject({ ok: false, code: 'closed' })
     expect(store.events({ limit: 1 })).toMatchObject({ ok: false, code: 'closed' })
     expect(await store.backup(join(directory, 'b'))).toMatchObject({ ok: false, code: 'closed' })
-    expect(() => store.load()).toThrow(StateUnreadable)
+    expect(() => store.load()).toThrow(StateUnreadableError)
   })
 
   test.each(['state.sqlite', 'state.sqlite-wal'])('the store notices that %s was removed while in use', (name) => {
@@ -166,7 +166,7 @@ describe('a failing commit', () => {
 
 test('a commit fails entirely on a full disk, and the next one succeeds once there is space', () => {
   openOrFail(directory).close()
-  const opening = openDatabase(file(), shippedMigrations())
+  const opening = openDatabase(file(), loadBundledMigrations())
   if (!opening.ok) throw new Error(opening.sentence)
   const { database } = opening
   const settings = { file: file(), retentionMs: 1, maxEvents: 10, now: () => timestampAt(0), unreadable: [] }
@@ -177,7 +177,7 @@ test('a commit fails entirely on a full disk, and the next one succeeds once the
   const large = Array.from({ length: 100 }, () => sampleEvent('x'.repeat(1_000)))
   for (let attempt = 0; attempt < 3; attempt += 1) {
     expect(store.commit([putHost('pve1', 9), putHost('pve2')], large)).toMatchObject({ ok: false, code: 'full' })
-    expect(store.load().hosts).toEqual({ pve1: hostRecord('pve1', 1) })
+    expect(store.load().hosts).toEqual({ pve1: sampleHostRecord('pve1', 1) })
     expect(eventsOf(store)).toEqual(['before'])
   }
   database.exec(`pragma max_page_count = ${pages + 1_000}`)
@@ -185,14 +185,17 @@ test('a commit fails entirely on a full disk, and the next one succeeds once the
   expect(eventsOf(store)).toHaveLength(100)
   store.close()
   const again = openOrFail(directory)
-  expect(again.load().hosts).toEqual({ pve1: hostRecord('pve1', 2) })
+  expect(again.load().hosts).toEqual({ pve1: sampleHostRecord('pve1', 2) })
   again.close()
 })
 
 describe('unreadable rows', () => {
   const damage = (sql: string) => {
     const store = openOrFail(directory)
-    store.commit([putHost('pve1'), putHost('pve2'), { collection: 'operations', key: 'i1', value: operation }], [])
+    store.commit(
+      [putHost('pve1'), putHost('pve2'), { collection: 'operations', key: 'i1', value: samplePowerOperation }],
+      [],
+    )
     store.close()
     edit(sql)
   }
@@ -211,8 +214,8 @@ describe('unreadable rows', () => {
     expect(opening.found.recovered).toBeUndefined()
     expect(opening.store.load()).toEqual({
       ...EMPTY,
-      hosts: { pve2: hostRecord('pve2') },
-      operations: { i1: operation },
+      hosts: { pve2: sampleHostRecord('pve2') },
+      operations: { i1: samplePowerOperation },
     })
     expect(opening.store.commit([putHost('pve1', 1)], [])).toEqual({ ok: true })
     opening.store.close()

@@ -2,7 +2,7 @@ import type { DatabaseSync } from 'node:sqlite'
 import type { InboxItem } from '../core/alert-catalog/types.ts'
 import { failure } from '../core/result.ts'
 import type { Change, Event, Snapshot } from '../core/state/types.ts'
-import type { At } from '../core/time.ts'
+import type { Instant } from '../core/time.ts'
 import type { AlertStore } from '../ports/alert-store.ts'
 import type { HostDayStore } from '../ports/host-archive.ts'
 import type { CommitOutcome, Journal } from '../ports/journal.ts'
@@ -11,12 +11,12 @@ import { SqliteAlertStore } from './alerts/alert-store.ts'
 import { encodeIncoming } from './alerts/inbox.ts'
 import { AlertRetention, DEFAULT_MAX_ALERTS } from './alerts/retention.ts'
 import type { UnreadableAlert } from './alerts/sql.ts'
-import { type BackupOutcome, backupTo } from './backup.ts'
-import { EntityWriter, type RowWrite, readSnapshot, rowsOf, type UnreadableRow } from './entities.ts'
+import { type BackupOutcome, backUpDatabase } from './backup.ts'
+import { EntityWriter, encodeRows, type RowWrite, readSnapshot, type UnreadableRow } from './entities.ts'
 import { type EventQuery, EventWriter, readEvents, type StoredEvent } from './event-history.ts'
-import { failureOf, type StoreFailure, type StoreResult } from './failure.ts'
+import { type StoreFailure, type StoreResult, toStoreFailure } from './failure.ts'
 import { SqliteHostDays } from './host-days.ts'
-import { Retention } from './retention.ts'
+import { EventRetention } from './retention.ts'
 import { SqliteJournalTails } from './tails/journal-tails.ts'
 import { Writer } from './writer.ts'
 
@@ -42,15 +42,15 @@ export type Store = Journal & {
  * Thrown by `load` if the disk fails after a successful start or the store is closed, because the `Journal` interface
  * cannot return that failure.
  */
-export class StateUnreadable extends Error {
+export class StateUnreadableError extends Error {
   override name = 'StateUnreadable'
 }
 
-type Settings = {
+type SqliteStoreOptions = {
   readonly file: string
   readonly retentionMs: number
   readonly maxEvents: number
-  readonly now: () => At
+  readonly now: () => Instant
   readonly unreadable: readonly UnreadableRow[]
   readonly maxAlerts?: number
   readonly onUnreadableAlert?: (row: UnreadableAlert) => void
@@ -66,10 +66,10 @@ export class SqliteStore implements Store {
   readonly hostDays: HostDayStore
   readonly #database: DatabaseSync
   readonly #writer: Writer
-  readonly #now: () => At
+  readonly #now: () => Instant
   readonly #entities: EntityWriter
   readonly #events: EventWriter
-  readonly #retention: Retention
+  readonly #retention: EventRetention
   readonly #alertRetention: AlertRetention
   /**
    * The unreadable rows that have not been moved to the quarantine table yet. They are moved before any other write,
@@ -77,30 +77,30 @@ export class SqliteStore implements Store {
    */
   #unreadable: readonly UnreadableRow[]
 
-  constructor(database: DatabaseSync, settings: Settings) {
-    const { retentionMs, maxAlerts = DEFAULT_MAX_ALERTS, onUnreadableAlert = () => undefined } = settings
+  constructor(database: DatabaseSync, options: SqliteStoreOptions) {
+    const { retentionMs, maxAlerts = DEFAULT_MAX_ALERTS, onUnreadableAlert = () => undefined } = options
     this.#database = database
-    this.file = settings.file
-    this.#now = settings.now
-    this.#unreadable = settings.unreadable
-    this.#writer = new Writer(database, settings.file)
+    this.file = options.file
+    this.#now = options.now
+    this.#unreadable = options.unreadable
+    this.#writer = new Writer(database, options.file)
     this.#entities = new EntityWriter(database)
     this.#events = new EventWriter(database)
-    this.#retention = new Retention(database, settings)
+    this.#retention = new EventRetention(database, options)
     this.#alertRetention = new AlertRetention(this.#writer, { retentionMs, maxAlerts })
     this.tails = new SqliteJournalTails(this.#writer)
     this.hostDays = new SqliteHostDays(this.#writer)
     const wallMs = () => this.#now().wallMs
     this.alerts = new SqliteAlertStore(this.#writer, { wallMs, onUnreadable: onUnreadableAlert })
     // If this fails because the disk is full, the next commit retries it.
-    if (settings.unreadable.length > 0) this.#commit({ rows: [], events: [] })
+    if (options.unreadable.length > 0) this.#commit({ rows: [], events: [] })
   }
 
   load(): Snapshot {
     try {
       return readSnapshot(this.#database).snapshot
     } catch (error) {
-      throw new StateUnreadable(failureOf(error, `Could not read the state file ${this.file}`).sentence)
+      throw new StateUnreadableError(toStoreFailure(error, `Could not read the state file ${this.file}`).sentence)
     }
   }
 
@@ -109,7 +109,7 @@ export class SqliteStore implements Store {
    * was reported as failed may still appear in full after a crash, unless a later commit has replaced it.
    */
   commit(changes: readonly Change[], events: readonly Event[], incoming: readonly InboxItem[] = []): CommitOutcome {
-    const encoded = rowsOf(changes)
+    const encoded = encodeRows(changes)
     if ('invalid' in encoded) return malformedRecordFailure(encoded.invalid)
     if (encoded.rows.length === 0 && events.length === 0 && incoming.length === 0) return { ok: true }
     if (incoming.length === 0) return this.#commit({ rows: encoded.rows, events })
@@ -119,9 +119,9 @@ export class SqliteStore implements Store {
   }
 
   #commit({ rows, events, incoming }: CommitData): CommitOutcome {
-    const what = 'Could not save the state'
+    const context = 'Could not save the state'
     try {
-      const written = this.#writer.write(what, () => {
+      const written = this.#writer.write(context, () => {
         const { wallMs } = this.#now()
         this.#entities.quarantine(this.#unreadable, wallMs)
         this.#entities.write(rows)
@@ -131,7 +131,7 @@ export class SqliteStore implements Store {
       if (!written.ok) return written
     } catch (error) {
       // SQLite rejected one of the values.
-      return failureOf(error, what)
+      return toStoreFailure(error, context)
     }
     this.#unreadable = []
     return { ok: true }
@@ -146,14 +146,14 @@ export class SqliteStore implements Store {
     try {
       return read(this.#database)
     } catch (error) {
-      return failureOf(error, 'Could not read the state')
+      return toStoreFailure(error, 'Could not read the state')
     }
   }
 
   prune(): PruneOutcome {
-    const what = 'Could not delete old events'
-    const usable = this.#writer.checkWritable(what)
-    if (!usable.ok) return usable
+    const context = 'Could not delete old events'
+    const writable = this.#writer.checkWritable(context)
+    if (!writable.ok) return writable
     const now = this.#now()
     try {
       const events = this.#retention.prune(now)
@@ -162,14 +162,14 @@ export class SqliteStore implements Store {
       const { removed, more } = alerts.value
       return { ok: true, removed: events.removed + removed, more: events.more || more }
     } catch (error) {
-      return failureOf(error, what)
+      return toStoreFailure(error, context)
     }
   }
 
   backup(file: string): Promise<BackupOutcome> {
     if (this.#writer.closed)
       return Promise.resolve(failure('closed', 'Could not back up the state: the database is closed.'))
-    return backupTo(this.#database, file)
+    return backUpDatabase(this.#database, file)
   }
 
   close(): void {
@@ -180,6 +180,6 @@ export class SqliteStore implements Store {
   }
 }
 
-function malformedRecordFailure(what: string): StoreFailure {
-  return failure('invalid', `Could not save the state: a record is malformed (${what}).`)
+function malformedRecordFailure(detail: string): StoreFailure {
+  return failure('invalid', `Could not save the state: a record is malformed (${detail}).`)
 }

@@ -9,29 +9,29 @@ import { MemoryJournalTails } from './tails/memory-tails.ts'
  * The store is empty and every commit fails, so no new power operation starts. Outlets that are recorded in breadcrumb
  * files can still be switched back on.
  */
-export function unavailableStore(file: string, why: StoreFailure): Store {
+export function createUnavailableStore(file: string, failure: StoreFailure): Store {
   return {
     file,
-    alerts: unavailableAlerts(why),
-    tails: new MemoryJournalTails(why),
+    alerts: createUnavailableAlertStore(failure),
+    tails: new MemoryJournalTails(failure),
     hostDays: { days: () => [], save: () => false },
     load: () => EMPTY_SNAPSHOT,
-    commit: () => why,
-    events: () => why,
-    prune: () => why,
-    backup: () => Promise.resolve(why),
+    commit: () => failure,
+    events: () => failure,
+    prune: () => failure,
+    backup: () => Promise.resolve(failure),
     close: () => undefined,
   }
 }
 
-function unavailableAlerts(why: StoreFailure): AlertStore {
+function createUnavailableAlertStore(failure: StoreFailure): AlertStore {
   return {
-    accept: () => Promise.resolve(why),
-    transact: () => why,
+    accept: () => Promise.resolve(failure),
+    transact: () => failure,
     listIncidents: () => [],
     listDeliveries: () => [],
     queues: () => [],
     inboxSize: () => 0,
-    oldestWaiting: () => ({}),
+    oldestPendingTimes: () => ({}),
   }
 }

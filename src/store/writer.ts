@@ -1,7 +1,7 @@
 import { statSync } from 'node:fs'
 import type { DatabaseSync } from 'node:sqlite'
 import { failure } from '../core/result.ts'
-import { failureOf, type StoreResult } from './failure.ts'
+import { type StoreResult, toStoreFailure } from './failure.ts'
 
 export type WriteResult<T> = StoreResult<{ value: T }>
 
@@ -21,7 +21,7 @@ export class Writer {
   constructor(database: DatabaseSync, file: string) {
     this.database = database
     this.#file = file
-    this.#fileId = fileId(file)
+    this.#fileId = readFileId(file)
   }
 
   get closed(): boolean {
@@ -33,22 +33,22 @@ export class Writer {
    * `Could not save the state`. SQLite errors are returned as failures. Any other error is rethrown after the
    * rollback.
    */
-  write<T>(what: string, work: () => T): WriteResult<T> {
+  write<T>(context: string, work: () => T): WriteResult<T> {
     if (this.#writing) throw new Error('State transactions cannot be nested.')
-    const usable = this.checkWritable(what)
-    if (!usable.ok) return usable
+    const writable = this.checkWritable(context)
+    if (!writable.ok) return writable
     this.#writing = true
     try {
       this.database.exec('begin immediate')
       const value = work()
       if (value instanceof Promise) throw new Error('A state transaction must be synchronous.')
       this.database.exec('commit')
-      this.#walFileId ??= fileId(`${this.#file}-wal`)
+      this.#walFileId ??= readFileId(`${this.#file}-wal`)
       return { ok: true, value }
     } catch (error) {
       this.#rollback()
       if (!(error instanceof Error && 'errcode' in error)) throw error
-      return failureOf(error, what)
+      return toStoreFailure(error, context)
     } finally {
       this.#writing = false
     }
@@ -58,17 +58,17 @@ export class Writer {
    * Checks that the database is open and that its file has not been deleted or replaced, because a deleted file still
    * accepts writes.
    */
-  checkWritable(what: string): StoreResult {
-    if (this.#closed) return failure('closed', `${what}: the database is closed.`)
+  checkWritable(context: string): StoreResult {
+    if (this.#closed) return failure('closed', `${context}: the database is closed.`)
     if (!this.#writing && this.database.isTransaction) this.#rollback()
-    const moved = this.#fileId !== fileId(this.#file) ? this.#file : this.#replacedWalFile()
-    if (moved === undefined) return { ok: true }
-    return failure('io', `${what}: ${moved} was removed or replaced while in use. Restart the watchdog.`)
+    const replacedFile = this.#fileId !== readFileId(this.#file) ? this.#file : this.#replacedWalFile()
+    if (replacedFile === undefined) return { ok: true }
+    return failure('io', `${context}: ${replacedFile} was removed or replaced while in use. Restart the watchdog.`)
   }
 
   #replacedWalFile(): string | undefined {
-    const journal = `${this.#file}-wal`
-    return this.#walFileId === undefined || this.#walFileId === fileId(journal) ? undefined : journal
+    const walFile = `${this.#file}-wal`
+    return this.#walFileId === undefined || this.#walFileId === readFileId(walFile) ? undefined : walFile
   }
 
   /** Rolls back the transaction, unless SQLite has already done so after an error. */
@@ -92,7 +92,7 @@ export class Writer {
   }
 }
 
-function fileId(file: string): string | undefined {
+function readFileId(file: string): string | undefined {
   try {
     const { dev, ino } = statSync(file)
     return `${dev}:${ino}`

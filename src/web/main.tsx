@@ -1,5 +1,5 @@
 import { render } from 'preact'
-import { stayConnected } from './data/live.ts'
+import { startLiveUpdates } from './data/live.ts'
 import { isKiosk } from './data/route.ts'
 import { Page } from './frame/page.tsx'
 
@@ -15,5 +15,5 @@ Map.groupBy ??= (items, keyOf) => {
 }
 
 document.documentElement.classList.toggle('kiosk', isKiosk)
-stayConnected()
+startLiveUpdates()
 render(<Page />, document.getElementById('page') as HTMLElement)

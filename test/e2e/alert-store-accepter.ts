@@ -44,7 +44,7 @@ async function engine(): Promise<void> {
 async function dispatcher(): Promise<void> {
   for (;;) {
     const done = store.alerts.transact((rows) => {
-      rows.requeueSending(now().wallMs)
+      rows.requeueInFlightDeliveries(now().wallMs)
       const found = rows.inbox(25)
       for (const row of found)
         for (const name of namesOf(row)) {
@@ -53,7 +53,7 @@ async function dispatcher(): Promise<void> {
           const made = rows.insertNotification(notification(), events)
           rows.insertDelivery(delivery({ notification: made.id }), events)
         }
-      rows.removeInbox(found.map(({ id }) => id))
+      rows.removeInboxRows(found.map(({ id }) => id))
       const sent = rows.nextDelivery('discord', now().wallMs)
       if (sent !== undefined) rows.updateDelivery({ ...sent, state: 'sending' })
     })

@@ -1,7 +1,7 @@
 import { closeSync, openSync, truncateSync, writeSync } from 'node:fs'
 import { join } from 'node:path'
 import type { CommitOutcome } from '../../src/ports/journal.ts'
-import { alertUpdate, delivery, eventForIncident, incident, note } from '../../src/store/alerts/samples.ts'
+import { alertUpdate, delivery, eventForIncident, incident, sampleNote } from '../../src/store/alerts/samples.ts'
 import { openOrFail, putHost, sampleEvent } from '../../src/store/samples.ts'
 
 /** Runs in its own mount namespace and fills a small disk while alerts come in. Prints the outcome of each alert. */
@@ -47,8 +47,8 @@ fill()
 let last = await group()
 for (let tries = 0; last > 0 && tries < 100; tries += 1) last = await group()
 const whileFull = {
-  again: [await group(), await group()],
-  commit: store.commit([putHost('pve1')], [sampleEvent('x'.repeat(60_000))], [note]),
+  rerun: [await group(), await group()],
+  commit: store.commit([putHost('pve1')], [sampleEvent('x'.repeat(60_000))], [sampleNote]),
   transact: alerts.transact((rows) => {
     for (let index = 0; index < 50; index += 1) {
       const { id } = rows.insertIncident(incident(`f${index}`, { annotations: { summary: 'x'.repeat(2_000) } }))
@@ -61,7 +61,7 @@ const whileFull = {
   hosts: Object.keys(store.load().hosts),
 }
 truncateSync(ballast, 0)
-const afterwards = { group: await group(), commit: store.commit([putHost('pve2')], [], [note]) }
+const afterwards = { group: await group(), commit: store.commit([putHost('pve2')], [], [sampleNote]) }
 store.close()
 
 const again = openOrFail(directory)

@@ -30,7 +30,7 @@ describe.skipIf(reason !== undefined)('alerts that come in while the disk is ful
     const noRoom = { ok: false, code: 'full', sentence: expect.stringContaining('the disk is full') }
     expect(said.before).toEqual([8, 8])
     expect(said.whileFull).toEqual({
-      again: [0, 0],
+      rerun: [0, 0],
       commit: noRoom,
       transact: noRoom,
       incidents: 0,

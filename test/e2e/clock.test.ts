@@ -1,7 +1,7 @@
 import { describe, expect, test } from 'vitest'
 import { SystemClock } from '../../src/app/system-clock.ts'
 import type { Event } from '../../src/core/state/types.ts'
-import type { At } from '../../src/core/time.ts'
+import type { Instant } from '../../src/core/time.ts'
 import { InProcess } from './site/in-process.ts'
 import { HOLD_MS, openSite } from './site/lab-site.ts'
 
@@ -11,7 +11,7 @@ const YEARS_MS = 50 * 365 * 86_400_000
 class JumpingClock extends SystemClock {
   offsetMs = 0
 
-  override now(): At {
+  override now(): Instant {
     const real = super.now()
     return { ...real, wallMs: real.wallMs + this.offsetMs }
   }
@@ -35,7 +35,7 @@ describe.concurrent('a wall clock that jumps', () => {
       clock.offsetMs = jumpMs
       await daemon.reports('outlets-turning-on')
       await daemon.reports('cycle-done')
-      const [off, on] = site.lab.state().switchings
+      const [off, on] = site.lab.state().relayChanges
       expect([off, on]).toMatchObject([
         { outlet: 1, on: false },
         { outlet: 1, on: true },
@@ -43,7 +43,7 @@ describe.concurrent('a wall clock that jumps', () => {
       expect((on?.atMs ?? 0) - (off?.atMs ?? 0)).toBeGreaterThanOrEqual(site.here(HOLD_MS))
       await daemon.seesAllUp()
       expect(site.lab.state().cuts).toHaveLength(1)
-      expect(site.marks()).toEqual([])
+      expect(site.breadcrumbs()).toEqual([])
     },
   )
 

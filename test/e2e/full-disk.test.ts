@@ -58,7 +58,7 @@ describe.skipIf(reason !== undefined)('a full disk', () => {
     })
     const { round } = await daemon.status()
     await daemon.sees((status) => status.round.number > round.number + 4, 'more rounds')
-    expect(site.lab.state().switchings).toEqual([])
+    expect(site.lab.state().relayChanges).toEqual([])
 
     free(daemon)
     await daemon.reports('store-recovered')
@@ -73,7 +73,7 @@ describe.skipIf(reason !== undefined)('a full disk', () => {
     await daemon.reports('cycle-done')
     const marks = () => readdirSync(join(daemon.stateDirectory, 'breadcrumbs'))
     expect(await until(() => marks().length === 0)).toBe(true)
-    expect(site.lab.state().cuts).toMatchObject([{ host: 'pve1', hostWas: 'hung' }])
+    expect(site.lab.state().cuts).toMatchObject([{ host: 'pve1', previousHostState: 'hung' }])
     expect(await daemon.stop()).toEqual({ code: 0, signal: null })
   })
 
@@ -104,7 +104,7 @@ describe.skipIf(reason !== undefined)('a full disk', () => {
     expect((await daemon.get('/healthz')).status).toBe(503)
     await site.lab.act({ kind: 'hang', host: 'pve2' })
     await daemon.logs(/pve2 will not be power-cycled for now/)
-    expect(site.lab.state().switchings).toEqual([])
+    expect(site.lab.state().relayChanges).toEqual([])
     expect(await daemon.stop()).toEqual({ code: 0, signal: null })
   })
 })

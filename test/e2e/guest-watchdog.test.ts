@@ -4,10 +4,10 @@ import { expect, test } from 'vitest'
 import { PacedClock } from '../../src/app/system-clock.ts'
 import type { Exit } from '../../src/cli/exit-codes.ts'
 import { buildProgram } from '../../src/cli/program.ts'
-import { processTerminal } from '../../src/cli/terminal.ts'
+import { createProcessTerminal } from '../../src/cli/terminal.ts'
 import { createMetrics } from '../../src/http/metrics/metrics.ts'
 import { LAB_API_TOKEN } from '../../src/lab/servers/index.ts'
-import { systemOf } from '../../src/lab/world/cluster/guest-system.ts'
+import { getGuestSystem } from '../../src/lab/world/cluster/guest-system.ts'
 import { homeLab } from '../../src/lab/world/index.ts'
 import { InProcess } from './site/in-process.ts'
 import { openSite } from './site/lab-site.ts'
@@ -19,7 +19,7 @@ async function command(stateDirectory: string, line: string) {
   const write = (text: string) => {
     ended.text += `${text}\n`
   }
-  const terminal = { ...processTerminal({ NO_COLOR: '1' }), out: write, raw: write, err: write, canAsk: false }
+  const terminal = { ...createProcessTerminal({ NO_COLOR: '1' }), out: write, raw: write, err: write, canPrompt: false }
   const end = (exit: Exit) => Object.assign(ended, { exit })
   const program = buildProgram({ terminal, env: {}, globals: () => ({ stateDirectory }), end })
   await program.parseAsync(line.split(' '), { from: 'user' })
@@ -37,7 +37,7 @@ test('an unfed watchdog is found, set up and tested, a hung VM is recovered, and
   const { lab, stateDirectory, directory } = site
   const cluster = lab.world.clusters[0]!
   cluster.nodes[0]!.logsQemuEvents = true
-  systemOf(cluster.guests[0]!).module = 'blacklisted'
+  getGuestSystem(cluster.guests[0]!).module = 'blacklisted'
   const { address, httpsPort } = lab.state().hosts[0]!
   const token = { id: LAB_API_TOKEN.id, secret: { file: join(directory, 'token') } }
   writeFileSync(token.secret.file, LAB_API_TOKEN.secret, { mode: 0o600 })

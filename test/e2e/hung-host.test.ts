@@ -17,11 +17,13 @@ test('the daemon detects a hung host, power-cycles it and sees it recover, over 
     on: false,
     timer: { on: true, delaySeconds: Math.ceil(site.here(HOLD_MS) / 1_000) + 60 },
   })
-  expect(site.marks()).toHaveLength(1)
+  expect(site.breadcrumbs()).toHaveLength(1)
   expect(await metric(daemon, 'proxmox_watchdog_host_up{host="pve2",cluster="main"}')).toBe(0)
 
   await daemon.sees(({ operations, hosts }) => operations.length === 0 && hosts[1]?.verdict === 'up', 'the recovery')
-  expect(site.lab.state().cuts).toMatchObject([{ host: 'pve2', by: 'command', byOutlet: 'strip/1', hostWas: 'hung' }])
+  expect(site.lab.state().cuts).toMatchObject([
+    { host: 'pve2', by: 'command', byOutlet: 'strip/1', previousHostState: 'hung' },
+  ])
   expect(switchings(site)).toEqual(['1 off by command', '1 on by command'])
   expect(site.outlet(1)?.timer).toBeUndefined()
   orderly(site)

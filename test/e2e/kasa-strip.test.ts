@@ -13,7 +13,7 @@ import {
   startLab,
   type Transport,
 } from '../../src/lab/servers/index.ts'
-import { claimNetwork, FREE_PORTS } from '../../src/lab/testing/network.ts'
+import { FREE_PORTS, reserveSubnet } from '../../src/lab/testing/network.ts'
 import type { DeviceOutcome, OutletReading, PowerDevice } from '../../src/ports/power-device.ts'
 import { smallLab } from './site/lab-site.ts'
 import { slowness } from './site/slowness.ts'
@@ -59,7 +59,7 @@ async function bench(
   options: Partial<LabOptions> = {},
   settings: object = {},
 ): Promise<Bench> {
-  const lab = await startLab({ spec: smallLab(), network: await claimNetwork(), ports: FREE_PORTS, ...options })
+  const lab = await startLab({ spec: smallLab(), network: await reserveSubnet(), ports: FREE_PORTS, ...options })
   const strip = lab.strip('strip')
   const slow = await recentSlowness()
   const device = await kasaDriver.create(
@@ -92,7 +92,7 @@ const relays = ({ lab }: Bench) => lab.state().strips[0]!.outlets.map(({ on }) =
 function summaryOf(outcome: DeviceOutcome<OutletReading>): string {
   if (outcome.ok) return outcome.value.state
   expect(outcome.error.sentence).not.toContain(LAB_CREDENTIALS.password)
-  return `${outcome.error.code}${outcome.error.mayHaveLanded ? ', may have landed' : ''}`
+  return `${outcome.error.code}${outcome.error.mayHaveTakenEffect ? ', may have landed' : ''}`
 }
 
 function behaved({ lab }: Bench): void {
@@ -130,17 +130,17 @@ describe.concurrent.each(TRANSPORTS)('%s', (transport) => {
 
   test.for<[string, Parameters<Bench['strip']['set']>[0]]>([
     ['two-digit child ids', { twoDigitChildIds: true }],
-    ['small fragments', { fragmentAnswers: true }],
+    ['small fragments', { fragmentsResponses: true }],
     ['a new connection for each response', { closesConnections: true }],
-    ['slowness', { slowMs: 150 }],
+    ['slowness', { responseDelayMs: 150 }],
     [
       'all quirks together, and sessions that die',
       {
         twoDigitChildIds: true,
-        fragmentAnswers: true,
+        fragmentsResponses: true,
         closesConnections: true,
-        slowMs: 30,
-        sessionDiesAfterOneRequest: true,
+        responseDelayMs: 30,
+        dropsSessionAfterRequest: true,
       },
     ],
     ['sessions that last a second', { sessionTimeoutSeconds: 1 }],
@@ -258,7 +258,7 @@ describe.concurrent.each(TRANSPORTS)('%s', (transport) => {
     const on = await bench(context, { transport })
     await on.lab.act({ kind: 'set-timers', strip: 'strip', supported: false })
     const armed = await on.device.arm?.('0', 60, never())
-    expect(armed).toMatchObject({ ok: false, error: { code: 'not-supported', mayHaveLanded: false } })
+    expect(armed).toMatchObject({ ok: false, error: { code: 'not-supported', mayHaveTakenEffect: false } })
     expect(summaryOf(await turnOff(on, '0'))).toBe('off')
     behaved(on)
   })
@@ -284,13 +284,13 @@ describe.concurrent.each(TRANSPORTS)('%s', (transport) => {
 
   test('an aborted call to the strip returns immediately', async (context) => {
     const on = await bench(context, { transport })
-    on.strip.set({ slowMs: 300 })
+    on.strip.set({ responseDelayMs: 300 })
     const giveUp = new AbortController()
     const turning = on.device.turnOff('0', giveUp.signal)
     giveUp.abort()
     expect(summaryOf(await turning)).toBe('aborted')
     expect(isOn(on, 0)).toBe(true)
-    on.strip.set({ slowMs: 0 })
+    on.strip.set({ responseDelayMs: 0 })
     const turned = async () => summaryOf(await turnOff(on, '0')) === 'off'
     expect(await until(turned)).toBe(true)
   })
@@ -316,10 +316,10 @@ describe.concurrent('sessions and credentials', () => {
       expect(summaryOf(await turnOff(on, '0'))).toBe('off')
       on.strip.expireSessions()
       expect(summaryOf(await on.device.turnOn('0', never()))).toBe('on')
-      on.strip.set({ sessionDiesAfterOneRequest: true })
+      on.strip.set({ dropsSessionAfterRequest: true })
       for (const outlet of ['0', '1', '2']) expect(summaryOf(await turnOff(on, outlet))).toBe('off')
       expect(relays(on)).toEqual([false, false, false, true])
-      on.strip.set({ sessionDiesAfterOneRequest: false })
+      on.strip.set({ dropsSessionAfterRequest: false })
       await on.lab.act({ kind: 'strip-reboot', strip: 'strip', outlets: 'last' })
       const turned = async () => summaryOf(await on.device.turnOn('0', never())) === 'on'
       expect(await until(turned)).toBe(true)
@@ -331,7 +331,7 @@ describe.concurrent('sessions and credentials', () => {
     '%s: a throttled handshake is not mistaken for wrong credentials',
     async (transport, context) => {
       const on = await bench(context, { transport })
-      on.strip.set({ throttledHandshakeMs: 700 })
+      on.strip.set({ minHandshakeIntervalMs: 700 })
       expect(summaryOf(await turnOff(on, '0'))).toBe('off')
       on.strip.expireSessions()
       expect(summaryOf(await on.device.turnOn('0', never()))).toBe('on')

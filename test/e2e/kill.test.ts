@@ -55,7 +55,7 @@ async function settles(site: LabSite, daemon: DaemonProcess, what: string): Prom
     what,
   ).toEqual([])
   expect(violations, what).toEqual([])
-  expect(site.marks(), what).toEqual([])
+  expect(site.breadcrumbs(), what).toEqual([])
 }
 
 /** Runs successive outages on one lab. In each, the daemon is killed once or twice and restarted immediately. */
@@ -82,7 +82,7 @@ async function lane(number: number, moments: readonly number[]): Promise<void> {
       }
       await settles(site, daemon, what)
       const cuts = site.lab.state().cuts.slice(cutsBefore)
-      expect(cuts, what).toMatchObject([{ host, by: 'command', hostWas: 'hung' }])
+      expect(cuts, what).toMatchObject([{ host, by: 'command', previousHostState: 'hung' }])
       const { operations, commands, hosts } = await stateOf(daemon)
       expect({ operations, commands }, what).toEqual({ operations: {}, commands: {} })
       const everCut = site.lab.state().cuts.filter((cut) => cut.host === host).length
@@ -109,7 +109,7 @@ async function loses(moment: number, damage: (site: LabSite) => void, check?: (s
     await site.lab.until(({ strips }) => strips[0]?.outlets[1]?.on === false, PATIENCE_MS)
     await setTimeout(site.here(moment))
     await first.kill()
-    expect(site.marks()).toHaveLength(1)
+    expect(site.breadcrumbs()).toHaveLength(1)
     expect(site.outlet(1)?.on).toBe(false)
     damage(site)
     const daemon = site.start()

@@ -3,7 +3,7 @@ import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { expect, onTestFinished, test } from 'vitest'
 import type { UpdateRunResponse } from '../../src/api/updates.ts'
-import { labDirectory, labPaths, runningLabs } from '../../src/app/lab/lab-directory.ts'
+import { findRunningLabs, labDirectory, labPaths } from '../../src/app/lab/lab-directory.ts'
 import { CommandLine, run } from '../faces/command-line.ts'
 
 /** Starts `proxmox-watchdog lab` with an `ssh` in its PATH that only records that it was run. */
@@ -27,7 +27,7 @@ async function startLabCommand() {
     return ended.out.replace(/\s+/g, ' ')
   }
   // The lab's ten minutes without power would be a third of this test.
-  const { configuration } = labPaths(labDirectory(env, (await runningLabs(env)).running[0]))
+  const { configuration } = labPaths(labDirectory(env, (await findRunningLabs(env)).running[0]))
   writeFileSync(configuration, readFileSync(configuration, 'utf8').replace('offHold: 10m', 'offHold: 30s'))
   expect(await command('reload')).toContain('Changed and in effect now: recovery, hosts.')
   const status = async (): Promise<UpdateRunResponse> => JSON.parse(await command('updates status --json')).run

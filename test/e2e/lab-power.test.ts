@@ -1,16 +1,16 @@
 import { afterEach, expect, test } from 'vitest'
 import { SystemClock } from '../../src/app/system-clock.ts'
 import { watchCluster } from '../../src/clients/proxmox/watch.ts'
-import type { ActionWithCluster } from '../../src/core/state/features/cluster-actions.ts'
-import { OLD_CEPH_FLAGS } from '../../src/core/ups/ha/ceph-flags.ts'
+import type { PowerPlanClusterAction } from '../../src/core/state/features/cluster-actions.ts'
+import { LEGACY_CEPH_FLAGS } from '../../src/core/ups/ha/ceph-flags.ts'
 import { createDisarmStore, DisarmService } from '../../src/engine/node-watchdog/disarm-service.ts'
 import { createTestRunner } from '../../src/engine/testing/runner.ts'
 import { MemoryServiceJournal } from '../../src/engine/testing/service-journal.ts'
 import { LAB_API_TOKEN, startLab } from '../../src/lab/servers/index.ts'
-import { claimNetwork, FREE_PORTS } from '../../src/lab/testing/network.ts'
+import { FREE_PORTS, reserveSubnet } from '../../src/lab/testing/network.ts'
 import { type ClusterSpec, homeLabWithCluster } from '../../src/lab/world/index.ts'
 
-const NETWORK = await claimNetwork()
+const NETWORK = await reserveSubnet()
 const cleanup: (() => unknown)[] = []
 afterEach(async () => {
   for (const one of cleanup.splice(0).reverse()) await one()
@@ -40,7 +40,7 @@ async function site(over: Partial<ClusterSpec> = {}) {
     shells: () => [],
     wake: async () => ({ ok: false }),
   })
-  const run = (work: ActionWithCluster) => actions.run({ id: 'action-1', limitMs: 60_000, ...work })
+  const run = (work: PowerPlanClusterAction) => actions.run({ id: 'action-1', limitMs: 60_000, ...work })
   return { lab, clock, watch, run }
 }
 
@@ -90,6 +90,6 @@ test('shutting down a locked guest fails with the reason, and Ceph flags set by 
     outcome: 'done',
   })
   expect([...(flags ?? [])]).toEqual(['noout', 'pause'])
-  await run({ do: 'ceph-flags', cluster: 'home', set: false, flags: OLD_CEPH_FLAGS })
+  await run({ do: 'ceph-flags', cluster: 'home', set: false, flags: LEGACY_CEPH_FLAGS })
   expect([...(flags ?? [])]).toEqual([])
 })

@@ -12,12 +12,12 @@ import { UpdateLoop } from '../../src/engine/updates/update-loop.ts'
 import { LAB_API_TOKEN, startLab } from '../../src/lab/servers/index.ts'
 import { ALL_PRIVILEGES } from '../../src/lab/servers/pve/options.ts'
 import { SimulatedNodes } from '../../src/lab/servers/simulated-nodes.ts'
-import { claimNetwork, FREE_PORTS } from '../../src/lab/testing/network.ts'
+import { FREE_PORTS, reserveSubnet } from '../../src/lab/testing/network.ts'
 import type { Cluster } from '../../src/lab/world/index.ts'
 import type { Clock } from '../../src/ports/clock.ts'
 import { GUESTS, type SiteOptions, updateSite } from '../sim/updates/site.ts'
 
-const NETWORK = await claimNetwork()
+const NETWORK = await reserveSubnet()
 const PATIENT = { timeout: 100_000 }
 
 /**
@@ -80,9 +80,9 @@ async function open(options: SiteOptions, privileges: readonly string[] = ALL_PR
   const runner = createTestRunner(shared)
   const loop = new UpdateLoop({
     ...shared,
-    feed: (input) => engine.feed(input),
-    order: (order) => engine.orderUpdate(order),
-    hostOf: (_cluster, node) => node,
+    dispatch: (input) => engine.dispatch(input),
+    order: (order) => engine.submitUpdateOrder(order),
+    findHostName: (_cluster, node) => node,
     ownAddresses: () => [],
     isPatching: () => false,
     blockingAlerts: () => [],

@@ -8,5 +8,5 @@ test('the daemon and a running power cycle continue when the reader of the log e
   await site.lab.act({ kind: 'hang', host: 'pve2' })
   await daemon.reports('cycle-done')
   expect(daemon.running).toBe(true)
-  expect(site.marks()).toEqual([])
+  expect(site.breadcrumbs()).toEqual([])
 })

@@ -3,7 +3,7 @@ import { once } from 'node:events'
 import { dirname } from 'node:path'
 import { fileURLToPath } from 'node:url'
 import { afterAll, beforeAll, describe, expect, test } from 'vitest'
-import type { ProbeAnswer } from '../../src/ports/probe.ts'
+import type { ProbeResult } from '../../src/ports/probe.ts'
 import { missingPeers, peer } from '../peers/find-peer.ts'
 
 /**
@@ -46,7 +46,7 @@ const PROGRAM = fileURLToPath(new URL('./netns-probe-program.ts', import.meta.ur
 async function round(
   addresses: readonly string[],
   { kind = 'icmp', settings = {}, deadlineMs = 15_000 } = {},
-): Promise<Record<string, ProbeAnswer>> {
+): Promise<Record<string, ProbeResult>> {
   const fping = peer('fping')
   const path = 'path' in fping ? `${dirname(fping.path)}:${process.env.PATH}` : process.env.PATH
   const child = spawn('ip', ['netns', 'exec', WATCHDOG, process.execPath, PROGRAM], {
@@ -59,7 +59,7 @@ async function round(
   return JSON.parse(said)
 }
 
-const says = (answers: Record<string, ProbeAnswer>) =>
+const says = (answers: Record<string, ProbeResult>) =>
   Object.fromEntries(Object.entries(answers).map(([address, answer]) => [address, answer.says]))
 
 const sysctl = (name: string, value: string) =>

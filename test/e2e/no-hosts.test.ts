@@ -13,7 +13,7 @@ test('the daemon starts with a configuration without hosts if an outlet still ha
   const next = site.start()
   await next.sees(({ operations }) => operations.length === 0, 'its debt paid')
   expect(site.outlet(1)?.on).toBe(true)
-  expect(site.marks()).toEqual([])
+  expect(site.breadcrumbs()).toEqual([])
   await next.stop()
   const last = site.start()
   expect(await last.exited).toMatchObject({ code: 78 })

@@ -1,6 +1,6 @@
 import { expect, test } from 'vitest'
 import { type HostHistory, type OverviewUpdate, PAGE_PATHS } from '../../src/api/page.ts'
-import { addToken } from '../../src/app/access/manage.ts'
+import { addToken } from '../../src/app/access/manage-accounts.ts'
 import { Caller } from '../faces/caller.ts'
 import { firing, fromAlertmanager, openAlertSite } from './site/alert-site.ts'
 

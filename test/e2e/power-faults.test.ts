@@ -23,7 +23,7 @@ async function rests(site: LabSite, daemon: DaemonProcess): Promise<void> {
   const { violations, strips } = site.lab.state()
   expect(violations).toEqual([])
   expect(strips[0]?.outlets.map(({ on }) => on)).toEqual([true, true, true, true])
-  expect(site.marks()).toEqual([])
+  expect(site.breadcrumbs()).toEqual([])
 }
 
 /**
@@ -51,7 +51,7 @@ describe.concurrent('a strip that cannot be used', () => {
     expect(sentence).toMatch(/strip.*(?:credentials|password|account)/i)
     await site.lab.act({ kind: 'hang', host: 'pve1' })
     await refusedBecause(daemon, 'power-device-unreachable')
-    expect(site.lab.state().switchings).toEqual([])
+    expect(site.lab.state().relayChanges).toEqual([])
     expect((await daemon.get('/metrics')).text).toMatch(
       /guard_holding\{host="pve1",cluster="main",guard="power-device-unreachable"\} 1/,
     )
@@ -69,10 +69,10 @@ describe.concurrent('a strip that cannot be used', () => {
     expect(sentence).toMatch(new RegExp(`identifies itself as ${OTHER}.*Its outlets will not be switched`))
     await site.lab.act({ kind: 'hang', host: 'pve1' })
     await refusedBecause(daemon, 'identity-mismatch')
-    expect(site.lab.state().switchings).toEqual([])
+    expect(site.lab.state().relayChanges).toEqual([])
     expect(await daemon.order({ by: 'test', order: 'accept-device', device: 'strip' })).toMatchObject({ ok: true })
     await refusedBecause(daemon, 'mapping-suspect')
-    expect(site.lab.state().switchings).toEqual([])
+    expect(site.lab.state().relayChanges).toEqual([])
     await site.lab.act({ kind: 'heal', host: 'pve1' })
     await rests(site, daemon)
   })
@@ -91,7 +91,7 @@ describe.concurrent('a strip that cannot be used', () => {
     expect(await daemon.reports('outlet-missing')).toMatchObject({ host: 'pve3', severity: 'critical' })
     await site.lab.act({ kind: 'hang', host: 'pve1' })
     await refusedBecause(daemon, 'outlet-name-mismatch')
-    expect(site.lab.state().switchings).toEqual([])
+    expect(site.lab.state().relayChanges).toEqual([])
   })
 
   test('a device that replaces the strip between OFF and ON is not switched, and the outlet is turned on once the strip is back', async (context) => {
@@ -117,7 +117,7 @@ describe.concurrent('a strip that cannot be used', () => {
     await daemon.reports('power-device-unreachable')
     await site.lab.act({ kind: 'hang', host: 'pve1' })
     await refusedBecause(daemon, 'power-device-unreachable')
-    expect(site.lab.state().switchings).toEqual([])
+    expect(site.lab.state().relayChanges).toEqual([])
     site.lab.strip('strip').clearScheduledFaults()
     await daemon.reports('cycle-done')
     await rests(site, daemon)
@@ -189,15 +189,15 @@ describe.concurrent('a strip that vanishes between OFF and ON', () => {
     })
     expect(await daemon.reports('on-overdue')).toMatchObject({ severity: 'critical', host: 'pve2' })
     expect(site.outlet(1)?.on).toBe(false)
-    expect(site.marks()).toHaveLength(1)
+    expect(site.breadcrumbs()).toHaveLength(1)
     await site.lab.act({ kind: 'strip-online', strip: 'strip' })
     await daemon.reports('cycle-done')
     await daemon.seesAllUp()
-    expect(site.lab.state().switchings.map(({ on, by }) => [on, by])).toEqual([
+    expect(site.lab.state().relayChanges.map(({ on, by }) => [on, by])).toEqual([
       [false, 'command'],
       [true, 'command'],
     ])
-    expect(site.marks()).toEqual([])
+    expect(site.breadcrumbs()).toEqual([])
     expect(site.lab.state().violations).toEqual([])
   })
 
@@ -208,7 +208,7 @@ describe.concurrent('a strip that vanishes between OFF and ON', () => {
     // If the test machine stalls for a second, the daemon sees the host up before it sees the outlet on.
     await daemon.reports(['cycle-done', 'cycle-cut-short'])
     await daemon.seesAllUp()
-    expect(site.lab.state().switchings.map(({ on, by }) => [on, by])).toEqual([
+    expect(site.lab.state().relayChanges.map(({ on, by }) => [on, by])).toEqual([
       [false, 'command'],
       [true, 'timer'],
     ])

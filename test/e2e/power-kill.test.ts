@@ -53,8 +53,11 @@ test('a watchdog that is killed at every step of a power failure still shuts eve
   expect(strips[0]?.outlets.every(({ on }) => on)).toBe(true)
   expect(clusters[0]?.armed).not.toBe('disarmed')
   // Only hosts that were already down were cut, each of them once.
-  expect(cuts.map(({ host, hostWas }) => `${host} ${hostWas}`).sort()).toEqual(['pve3 standby', 'pve4 standby'])
-  await expect.poll(() => site.marks()).toEqual([])
+  expect(cuts.map(({ host, previousHostState }) => `${host} ${previousHostState}`).sort()).toEqual([
+    'pve3 standby',
+    'pve4 standby',
+  ])
+  await expect.poll(() => site.breadcrumbs()).toEqual([])
   expect(violations).toEqual([])
   const begun = (await daemon.events()).filter(({ code }) => code === 'power-outage-begun')
   expect(begun).toHaveLength(1)

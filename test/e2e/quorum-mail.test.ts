@@ -1,7 +1,7 @@
 import { X509Certificate } from 'node:crypto'
 import { expect, test } from 'vitest'
 import { LAB_API_TOKEN, LAB_CERTIFICATE, startLab } from '../../src/lab/servers/index.ts'
-import { claimNetwork, FREE_PORTS } from '../../src/lab/testing/network.ts'
+import { FREE_PORTS, reserveSubnet } from '../../src/lab/testing/network.ts'
 import { homeLabWithCluster } from '../../src/lab/world/index.ts'
 import { parseMail } from '../peers/mail.ts'
 import { MailServer } from '../peers/smtp.ts'
@@ -13,7 +13,7 @@ test('an isolated node triggers an e-mail about lost quorum', async (context) =>
   const { onTestFinished } = context
   const lab = await startLab({
     spec: homeLabWithCluster(),
-    network: await claimNetwork(),
+    network: await reserveSubnet(),
     timeScale: 10,
     ports: FREE_PORTS,
   })

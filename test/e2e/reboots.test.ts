@@ -4,11 +4,11 @@ import { PacedClock } from '../../src/app/system-clock.ts'
 import { watchCluster } from '../../src/clients/proxmox/watch.ts'
 import { InMemorySecret } from '../../src/config/secret.ts'
 import type { Event } from '../../src/core/state/types.ts'
-import type { RebootReport } from '../../src/engine/reboots/parts.ts'
+import type { RebootReport } from '../../src/engine/reboots/deps.ts'
 import { RebootWatch } from '../../src/engine/reboots/reboot-watch.ts'
 import { LAB_CERTIFICATE } from '../../src/lab/servers/certificate.ts'
 import { LAB_API_TOKEN, type Lab, startLab } from '../../src/lab/servers/index.ts'
-import { claimNetwork, FREE_PORTS } from '../../src/lab/testing/network.ts'
+import { FREE_PORTS, reserveSubnet } from '../../src/lab/testing/network.ts'
 import { homeLabWithCluster } from '../../src/lab/world/index.ts'
 import { MemoryJournalTails } from '../../src/store/tails/memory-tails.ts'
 import { paceFor } from './site/slowness.ts'
@@ -26,7 +26,7 @@ async function start() {
   const pace = await paceFor(PACE)
   const lab = await startLab({
     spec: homeLabWithCluster(),
-    network: await claimNetwork(),
+    network: await reserveSubnet(),
     ports: FREE_PORTS,
     timeScale: pace,
   })
@@ -48,34 +48,34 @@ async function start() {
   )
   cleanup.push(() => watch.close())
   const rebooted: RebootReport[] = []
-  const said: string[] = []
+  const messages: string[] = []
   const events: Event[] = []
   const followed = new Set<string>()
   const reboots = new RebootWatch({
     clock,
-    clusters: [{ watch, journals: true, hostOf: (node) => node }],
+    clusters: [{ watch, journals: true, findHostName: (node) => node }],
     tails: new MemoryJournalTails(),
-    reporting: {
+    rebootCallbacks: {
       rebooted: (one) => rebooted.push(one),
-      fence: ({ node }, _, holds, sentence) => said.push(`${node} ${holds} ${sentence}`),
-      cleanStop: ({ node }, _, kind) => said.push(`${node} ${kind}`),
-      stopOver: ({ node }) => said.push(`${node} is back`),
+      fence: ({ node }, _, holds, sentence) => messages.push(`${node} ${holds} ${sentence}`),
+      onCleanShutdown: ({ node }, _, kind) => messages.push(`${node} ${kind}`),
+      onShutdownEnded: ({ node }) => messages.push(`${node} is back`),
     },
     history: () => events,
-    newLines: ({ node }) => followed.add(node),
+    onNewLines: ({ node }) => followed.add(node),
   })
   reboots.start()
   cleanup.push(() => reboots.stop())
   // The first read of a journal returns only history.
   await expect.poll(() => followed.size).toBe(NODES.length)
-  return { lab, watch, reboots, rebooted, said, events, clock }
+  return { lab, watch, reboots, rebooted, messages, events, clock }
 }
 
 const state = (lab: Lab, host: string) => lab.state().hosts.find(({ name }) => name === host)?.state
 
 describe('a node of the lab', () => {
   it('a node that is rebooted is seen to shut down, and its reboot is classified as clean', async () => {
-    const { lab, rebooted, said, reboots } = await start()
+    const { lab, rebooted, messages, reboots } = await start()
     await lab.act({ kind: 'reboot', host: 'pve2' })
     await expect.poll(() => rebooted.length).toBe(1)
     expect(rebooted[0]).toMatchObject({
@@ -85,14 +85,14 @@ describe('a node of the lab', () => {
       verdict: { cause: 'clean-reboot', confidence: 'certain' },
     })
     // The lab's API stops as soon as a shutdown begins, so only the node's peers see it leave.
-    expect(said).toContain('pve2 shut-down')
+    expect(messages).toContain('pve2 shut-down')
     expect(await reboots.reboots('pve2', -1)).toMatchObject({ ok: true, reboots: [{ boot: -1 }] })
   })
 
   it('a node that loses its cluster counts down and is fenced, and the fence is reported afterwards', async () => {
-    const { lab, rebooted, said } = await start()
+    const { lab, rebooted, messages } = await start()
     await lab.act({ kind: 'partition', host: 'pve2' })
-    await expect.poll(() => said.some((line) => line.startsWith('pve2 true'))).toBe(true)
+    await expect.poll(() => messages.some((line) => line.startsWith('pve2 true'))).toBe(true)
     await expect.poll(() => state(lab, 'pve2')).toBe('booting')
     await lab.act({ kind: 'rejoin', host: 'pve2' })
     await expect.poll(() => rebooted.length).toBe(1)

@@ -1,7 +1,7 @@
 import { existsSync } from 'node:fs'
 import { join } from 'node:path'
 import { describe, expect, type TestContext, test } from 'vitest'
-import type { Updates } from '../../src/api/updates.ts'
+import type { UpdatesResponse } from '../../src/api/updates.ts'
 import { homeLabWithCluster } from '../../src/lab/world/index.ts'
 import { type DebianHost, makeKey } from '../peers/debian-host.ts'
 import { PackageRepository } from '../peers/package-repository.ts'
@@ -60,7 +60,7 @@ async function update(context: TestContext, names: readonly string[], rebootDead
   const guestsBefore = cluster()?.guests
   let daemon = await site.startWatching()
   context.onTestFailed(() => console.error(daemon.output.slice(-12_000)))
-  const run = async () => (JSON.parse((await daemon.ask('GET', '/api/v1/updates')).text) as Updates).run
+  const run = async () => (JSON.parse((await daemon.ask('GET', '/api/v1/updates')).text) as UpdatesResponse).run
 
   expect(await daemon.ask('POST', '/api/v1/updates/run', { by: 'test' })).toMatchObject({ status: 200 })
   await expect.poll(() => existsSync(pve1.debian.path('/var/log/tool')), SLOWLY).toBe(true)
@@ -97,7 +97,7 @@ describe.skipIf(cannotBootProxmox)('the daemon with real Debians as its nodes', 
     expect(await update(context, ['pve1', 'pve2', 'pve3'], '1m')).toMatchObject({
       run: { state: 'stopped', code: 'wrong-kernel', hosts },
       histories: [updated, `tool: ran, booted: ${NEW} ${OLD}, pinned: ${OLD}`, 'tool: , booted: , pinned:'],
-      cuts: [{ host: 'pve2', hostWas: 'hung', byOutlet: 'strip/1' }],
+      cuts: [{ host: 'pve2', previousHostState: 'hung', byOutlet: 'strip/1' }],
     })
   })
 })

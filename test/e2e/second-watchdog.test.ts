@@ -31,6 +31,6 @@ test('two watchdogs that run by mistake with separate state cut a dead host only
   }
   const { cuts, violations } = site.lab.state()
   expect(violations).toEqual([])
-  expect(cuts).toMatchObject([{ host: 'pve2', hostWas: 'hung' }])
+  expect(cuts).toMatchObject([{ host: 'pve2', previousHostState: 'hung' }])
   expect(site.outlet(1)?.on).toBe(true)
 })

@@ -62,7 +62,7 @@ test('no secret appears in any output, file or response during a cycle, failures
   const daemon = await site.startWatching({ env })
   await site.lab.act({ kind: 'hang', host: 'pve2' })
   await daemon.sees(({ operations }) => operations[0]?.barrier === 'holding', 'the hold')
-  expect(site.marks()).toHaveLength(1)
+  expect(site.breadcrumbs()).toHaveLength(1)
   holdsNone(await everythingOf(site, daemon))
   await daemon.reports('cycle-done')
 

@@ -30,7 +30,7 @@ async function rests(site: LabSite, daemon: DaemonProcess): Promise<void> {
     'rest',
   )
   expect(site.lab.state().violations).toEqual([])
-  expect(site.marks()).toEqual([])
+  expect(site.breadcrumbs()).toEqual([])
 }
 
 describe.concurrent('SIGTERM in mid-cycle', () => {
@@ -41,7 +41,7 @@ describe.concurrent('SIGTERM in mid-cycle', () => {
       /will stay off while the watchdog stops\. The power device’s timer will turn it back on/,
     )
     expect(site.outlet(1)).toMatchObject({ on: false, timer: { on: true, fired: false } })
-    expect(site.marks()).toHaveLength(1)
+    expect(site.breadcrumbs()).toHaveLength(1)
     const next = site.start()
     await next.reports('cycle-done')
     await rests(site, next)
@@ -53,7 +53,7 @@ describe.concurrent('SIGTERM in mid-cycle', () => {
     expect(await daemon.stop()).toEqual({ code: 0, signal: null })
     expect(daemon.stdout).toMatch(/pve2 is being turned on now because the watchdog is stopping/)
     expect(site.outlet(1)?.on).toBe(true)
-    expect(site.marks()).toEqual([])
+    expect(site.breadcrumbs()).toEqual([])
     const next = site.start()
     await rests(site, next)
     expect(site.lab.state().cuts).toHaveLength(1)
@@ -67,7 +67,7 @@ describe.concurrent('SIGTERM in mid-cycle', () => {
     await next.logs('watchdog-started')
     expect(await next.stop()).toEqual({ code: 0, signal: null })
     expect(site.outlet(1)?.on).toBe(true)
-    expect(site.marks()).toEqual([])
+    expect(site.breadcrumbs()).toEqual([])
   })
 
   test('a later SIGTERM forces an exit with an outlet off, a duplicated one does not, and the next start turns it on', async (context) => {
@@ -85,7 +85,7 @@ describe.concurrent('SIGTERM in mid-cycle', () => {
     expect(await until(insisting)).toBe(true)
     expect(await daemon.exited).toEqual({ code: 4, signal: null })
     expect(site.outlet(1)?.on).toBe(false)
-    expect(site.marks()).toHaveLength(1)
+    expect(site.breadcrumbs()).toHaveLength(1)
     await site.lab.act({ kind: 'strip-online', strip: 'strip' })
     const next = site.start()
     await rests(site, next)
@@ -143,7 +143,7 @@ describe.concurrent('SIGHUP', () => {
       expect(site.outlet(1)?.on).toBe(false)
       await daemon.reports('cycle-done')
       await rests(site, daemon)
-      expect(site.lab.state().switchings.map(({ outlet, on }) => [outlet, on])).toEqual([
+      expect(site.lab.state().relayChanges.map(({ outlet, on }) => [outlet, on])).toEqual([
         [1, false],
         [1, true],
       ])

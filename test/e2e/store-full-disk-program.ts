@@ -3,7 +3,7 @@ import { join } from 'node:path'
 import { openBreadcrumbFolder } from '../../src/store/breadcrumbs.ts'
 import { acquireLock } from '../../src/store/lock.ts'
 import { openStore } from '../../src/store/open.ts'
-import { breadcrumb, openOrFail, putHost, sampleEvent, timestampAt } from '../../src/store/samples.ts'
+import { openOrFail, putHost, sampleBreadcrumb, sampleEvent, timestampAt } from '../../src/store/samples.ts'
 
 /** Runs in its own mount namespace and fills a small disk. Prints the results of the store's operations. */
 const disk = process.argv[2] as string
@@ -27,7 +27,7 @@ const big = (name: string) => sampleEvent(name.padEnd(60_000, '.'))
 
 const store = openOrFail(directory)
 const marks = openBreadcrumbFolder(directory)
-const before = [store.commit([putHost('pve1', 1)], [sampleEvent('before')]), marks.put(breadcrumb())]
+const before = [store.commit([putHost('pve1', 1)], [sampleEvent('before')]), marks.put(sampleBreadcrumb())]
 store.close()
 fill()
 
@@ -38,10 +38,10 @@ const whileFull = {
   opens: opening.found,
   hosts: Object.keys(full.load().hosts),
   commit: full.commit([putHost('pve1', 9), putHost('pve2')], [big('never')]),
-  again: full.commit([putHost('pve2')], [big('never')]),
-  put: marks.put(breadcrumb({ operation: 'i2' })),
-  replace: marks.put(breadcrumb({ reason: 'replaced'.repeat(1_000) })),
-  marks: marks.list(),
+  rerun: full.commit([putHost('pve2')], [big('never')]),
+  put: marks.put(sampleBreadcrumb({ operation: 'i2' })),
+  replace: marks.put(sampleBreadcrumb({ reason: 'replaced'.repeat(1_000) })),
+  breadcrumbs: marks.list(),
   drafts: readdirSync(join(directory, 'breadcrumbs')).filter((name) => name.startsWith('.')),
   lock: acquireLock(directory),
   removed: marks.remove('i1'),
@@ -55,7 +55,7 @@ const newState = openStore({ directory: join(disk, 'state', 'breadcrumbs'), now:
 free()
 const afterwards = {
   commit: full.commit([putHost('pve1', 2), putHost('pve3')], [big('after')]),
-  put: marks.put(breadcrumb({ operation: 'i3' })),
+  put: marks.put(sampleBreadcrumb({ operation: 'i3' })),
 }
 full.close()
 const reopened = openOrFail(directory)

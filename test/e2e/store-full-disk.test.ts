@@ -3,7 +3,7 @@ import { mkdtempSync, rmdirSync } from 'node:fs'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { describe, expect, test } from 'vitest'
-import { breadcrumb, hostRecord } from '../../src/store/samples.ts'
+import { sampleBreadcrumb, sampleHostRecord } from '../../src/store/samples.ts'
 
 /** Runs a command with a 1 MiB disk in a private mount namespace, which disappears with the process. */
 function onSmallDisk(command: string): ReturnType<typeof spawnSync> {
@@ -34,21 +34,21 @@ describe.skipIf(reason !== undefined)('on a full disk', () => {
       opens: { created: false, unreadable: [] },
       hosts: ['pve1'],
       commit: noRoom,
-      again: noRoom,
+      rerun: noRoom,
       put: noRoom,
       replace: noRoom,
-      marks: { marks: [breadcrumb()], unreadable: [] },
+      breadcrumbs: { breadcrumbs: [sampleBreadcrumb()], unreadable: [] },
       drafts: [],
       lock: { ok: true },
       removed: { ok: true },
-      after: { marks: [], unreadable: [] },
+      after: { breadcrumbs: [], unreadable: [] },
       events: { ok: true, events: [{ sentence: 'before' }] },
       backup: noRoom,
     })
     expect(newState).toMatchObject(noRoom)
     expect(afterwards).toEqual({ commit: { ok: true }, put: { ok: true } })
     expect(atLast).toEqual({
-      hosts: { pve1: hostRecord('pve1', 2), pve3: hostRecord('pve3') },
+      hosts: { pve1: sampleHostRecord('pve1', 2), pve3: sampleHostRecord('pve3') },
       reported: ['after', 'before'],
       names: ['ballast', 'state'],
     })

@@ -54,9 +54,9 @@ test('after a SIGKILL at any moment, every acknowledged commit is intact and no 
     const reported = events.ok ? events.events.map(({ sentence }) => Number(sentence)) : []
     expect(reported).toEqual(reported.map((_, index) => last - Math.floor(index / 2)))
     store.close()
-    const { marks, unreadable } = openBreadcrumbFolder(directory).list()
+    const { breadcrumbs, unreadable } = openBreadcrumbFolder(directory).list()
     expect(unreadable).toEqual([])
-    expect(Math.max(0, ...marks.map(({ reason }) => Number(reason)))).toBeGreaterThanOrEqual(last)
+    expect(Math.max(0, ...breadcrumbs.map(({ reason }) => Number(reason)))).toBeGreaterThanOrEqual(last)
     first = last + 1
   }
   expect(readdirSync(directory).filter((name) => name.includes('corrupt'))).toEqual([])

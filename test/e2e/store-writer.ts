@@ -3,7 +3,7 @@ import type { Change } from '../../src/core/state/types.ts'
 import { openBreadcrumbFolder } from '../../src/store/breadcrumbs.ts'
 import { acquireLock } from '../../src/store/lock.ts'
 import { openStore } from '../../src/store/open.ts'
-import { breadcrumb, sampleEvent } from '../../src/store/samples.ts'
+import { sampleBreadcrumb, sampleEvent } from '../../src/store/samples.ts'
 
 /**
  * Commits as fast as it can until it is killed, and prints the number of each commit once it is acknowledged. Commit n
@@ -19,7 +19,7 @@ if (!opening.ok) fail(opening.sentence)
 const marks = openBreadcrumbFolder(directory)
 
 for (let number = Number(first); ; number += 1) {
-  const put = marks.put(breadcrumb({ operation: `i${number % 3}`, reason: `${number}` }))
+  const put = marks.put(sampleBreadcrumb({ operation: `i${number % 3}`, reason: `${number}` }))
   if (!put.ok) fail(put.sentence)
   const changes: Change[] = [
     { collection: 'meta', key: 'meta', value: { key: 'meta', epoch: number, nextId: number } },

@@ -38,12 +38,12 @@ test('a watchdog with a small heap survives every kind of oversized input and ke
     alerts: await site.post('/hooks/alertmanager', fromAlertmanager(many)),
     log: await site.post('/hooks/proxmox', { title: 'Backup failed', message: long, severity: 'error' }),
     text: await site.post('/hooks/generic', long),
-    packed: await fetch(`${site.url}/hooks/generic`, { method: 'POST', body: gzipSync(long), headers }),
+    compressed: await fetch(`${site.url}/hooks/generic`, { method: 'POST', body: gzipSync(long), headers }),
     heartbeat: await site.post('/heartbeats/nightly', { log: long }),
     order: await daemon.ask('POST', '/api/v1/orders', { long }),
   }
   const statuses = Object.fromEntries(Object.entries(answers).map(([name, { status }]) => [name, status]))
-  expect(statuses).toEqual({ alerts: 413, log: 200, text: 413, packed: 413, heartbeat: 200, order: 413 })
+  expect(statuses).toEqual({ alerts: 413, log: 200, text: 413, compressed: 413, heartbeat: 200, order: 413 })
   await site.arrives(({ text }) => text.includes('max_alerts'), 'who sent too many alerts')
   const idle = Array.from({ length: 700 }, () => connect(8000, site.address).on('error', () => {}))
   context.onTestFinished(() => {

@@ -3,13 +3,13 @@ import { join } from 'node:path'
 import { expect, test } from 'vitest'
 import { PacedClock } from '../../src/app/system-clock.ts'
 import { LAB_API_TOKEN } from '../../src/lab/servers/index.ts'
-import { homeCluster, homeLab } from '../../src/lab/world/index.ts'
+import { homeClusterSpec, homeLab } from '../../src/lab/world/index.ts'
 import { run } from '../faces/command-line.ts'
 import { InProcess } from './site/in-process.ts'
 import { openSite } from './site/lab-site.ts'
 
 test('what-if, the audit and the status show a guest that HA could not restart, and a fix shows at once', async (context) => {
-  const home = homeCluster()
+  const home = homeClusterSpec()
   const guests = home.guests?.map((guest) => (guest.name === 'db1' ? { ...guest, storage: 'local' } : guest))
   const site = await openSite(context, { spec: { ...homeLab(), clusters: [{ ...home, guests }] }, timeScale: 1 })
   const { lab, stateDirectory, directory } = site

@@ -84,7 +84,7 @@ export function busyAlertingStatus(over: Partial<AlertingStatus> = {}): Alerting
     inbox: 4,
     firing: { critical: 1, warning: 2 },
     drill: { startedMs: at(6 * HOUR), ok: false, legs: LEGS },
-    drillOkMs: at(30 * HOUR),
+    lastSuccessfulDrillMs: at(30 * HOUR),
     drillDueMs: at(-18 * HOUR),
     heartbeatsOut: [
       { name: 'healthchecks', type: 'healthchecks', lastSentMs: at(20 * SECOND), lastOk: true },

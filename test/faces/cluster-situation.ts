@@ -1,7 +1,7 @@
 import { readFileSync } from 'node:fs'
 import { readGuestConfig } from '../../src/clients/proxmox/reading/guest-config.ts'
 import { readHa } from '../../src/clients/proxmox/reading/ha.ts'
-import { readNode } from '../../src/clients/proxmox/reading/node.ts'
+import { readNodeStatus } from '../../src/clients/proxmox/reading/node.ts'
 import { readQDevice } from '../../src/clients/proxmox/reading/qdevice.ts'
 import { readResources } from '../../src/clients/proxmox/reading/resources.ts'
 import { readClusterStatus } from '../../src/clients/proxmox/reading/status.ts'
@@ -15,19 +15,19 @@ import type {
   NodeStatus,
   NodeView,
   ReadError,
-  Replication,
+  ReplicationStatus,
   Resources,
   Section,
   Task,
 } from '../../src/core/cluster/types.ts'
-import type { At } from '../../src/core/time.ts'
+import type { Instant } from '../../src/core/time.ts'
 import { ago, HOUR, MINUTE, NOON, SECOND } from './clock.ts'
 
 const NODES = ['pve1', 'pve2', 'pve3']
 const nowS = NOON.wallMs / 1000
 const DAY_S = 86_400
 
-const read = <T>(value: T, at: At = ago(4 * SECOND)) => ({ at, value })
+const read = <T>(value: T, at: Instant = ago(4 * SECOND)) => ({ at, value })
 const recorded = (name: string): unknown =>
   JSON.parse(readFileSync(new URL(`../fixtures/pve/responses/${name}.json`, import.meta.url), 'utf8')).data
 const must = <T>(value: T | undefined): T => {
@@ -126,7 +126,7 @@ function managerOf(from: Recorded): unknown {
 }
 
 function ownOf(index: number): NodeStatus {
-  const status = must(readNode(recorded('healthy/nodes_pve1_status')))
+  const status = must(readNodeStatus(recorded('healthy/nodes_pve1_status')))
   return { ...status, cpuRatio: 0.1 * (index + 1), clockS: nowS - 4 + index * 0.7, clockOursS: nowS - 4 }
 }
 
@@ -167,7 +167,7 @@ const TASKS: readonly Task[] = [
   { upid: 'UPID:3', node: 'pve2', type: 'qmigrate', id: '103', user: 'anna@pve', startS: nowS - 95 },
 ]
 
-const REPLICATION: readonly Replication[] = [
+const REPLICATION: readonly ReplicationStatus[] = [
   {
     ...{ id: '100-0', guest: 100, source: 'pve1', target: 'pve2', type: 'local', durationS: 3.5, failures: 0 },
     ...{ lastSyncS: nowS - 700, lastTryS: nowS - 700, nextSyncS: nowS + 200 },
@@ -182,12 +182,12 @@ const REPLICATION: readonly Replication[] = [
 function aged(view: NodeView, ms: number, errors: Readonly<Partial<Record<Section, ReadError>>>): NodeView {
   const older = Object.entries(view).map(([name, value]) => {
     const isRead = typeof value === 'object' && 'at' in value
-    return [name, isRead ? { ...value, at: earlier(value.at as At, ms) } : value]
+    return [name, isRead ? { ...value, at: earlier(value.at as Instant, ms) } : value]
   })
   return { ...(Object.fromEntries(older) as NodeView), errors }
 }
 
-function earlier({ wallMs, bootId, monoMs }: At, ms: number): At {
+function earlier({ wallMs, bootId, monoMs }: Instant, ms: number): Instant {
   return { wallMs: wallMs - ms, bootId, monoMs: monoMs - ms }
 }
 

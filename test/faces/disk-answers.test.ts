@@ -3,7 +3,7 @@ import { diskHealth } from '../../src/core/checks/storage/disk-health.ts'
 import { disksReading } from '../../src/core/checks/storage/disk-list.ts'
 import { thinPools, thinPoolsReading } from '../../src/core/checks/storage/thin-pools.ts'
 import { zfsPools, zfsPoolsReading } from '../../src/core/checks/storage/zfs-pools.ts'
-import { judge, readWith } from '../../src/core/checks/testing/scene.ts'
+import { evaluateCheck, runReadingWithResponses } from '../../src/core/checks/testing/scenario.ts'
 import parsed from '../fixtures/pve/disks.json' with { type: 'json' }
 
 // The fixture is what the parsers of Proxmox VE 9.2.11 made of constructed output of zpool, lvs and smartctl.
@@ -38,7 +38,7 @@ test.each([
     ],
   ],
 ])('the check $name understands the answers of real Proxmox code', (check, reading, sentences) => {
-  const { value } = readWith<unknown>(reading, ANSWERS)
-  const { observations } = judge(check, { readings: [[reading, 'pve1', value]] })
+  const { value } = runReadingWithResponses<unknown>(reading, ANSWERS)
+  const { observations } = evaluateCheck(check, { readings: [[reading, 'pve1', value]] })
   expect(observations.map(({ sentence }) => sentence)).toEqual(sentences)
 })

@@ -1,8 +1,8 @@
 import type { AlertUpdate, Delivery, InboxItem, Incident, Silence } from '../../src/core/alert-catalog/types.ts'
 import type { DeliveryQuery, IncidentQuery } from '../../src/ports/alert-store.ts'
 import type {
-  AlertAnswer,
   Alerting,
+  AlertingResponse,
   AlertingStatus,
   ChannelTestResult,
   DrillReport,
@@ -14,7 +14,7 @@ import type {
 import type { CommitOutcome } from '../../src/ports/journal.ts'
 import type { EventDeliveryState } from '../../src/ports/relay-peer.ts'
 
-const DONE: AlertAnswer = { ok: true, code: 'done', sentence: 'Done.' }
+const DONE: AlertingResponse = { ok: true, code: 'done', sentence: 'Done.' }
 
 /** A call that the fake recorded: the method name, followed by its arguments. */
 export type RecordedCall = readonly [string, ...unknown[]]
@@ -27,7 +27,7 @@ export class FakeAlerting implements Alerting {
   silenced: Silence[] = []
   legs: ChannelTestResult[] = []
   known: Partial<AlertingStatus> = {}
-  answer: AlertAnswer = DONE
+  answer: AlertingResponse = DONE
   commit: CommitOutcome = { ok: true }
   keys: Readonly<Record<string, EventDeliveryState>> = {}
   expected: readonly string[] = ['home']
@@ -76,7 +76,7 @@ export class FakeAlerting implements Alerting {
       .slice(0, limit)
   }
 
-  acknowledge(id: number, by: string, comment: string): AlertAnswer {
+  acknowledge(id: number, by: string, comment: string): AlertingResponse {
     this.asked.push(['acknowledge', id, by, comment])
     return this.answer
   }
@@ -85,17 +85,17 @@ export class FakeAlerting implements Alerting {
     return this.silenced
   }
 
-  silence(request: SilenceRequest): AlertAnswer & { readonly id?: number } {
+  silence(request: SilenceRequest): AlertingResponse & { readonly id?: number } {
     this.asked.push(['silence', request])
     return this.answer.ok ? { ...this.answer, id: 7 } : this.answer
   }
 
-  endSilence(id: number, by: string): AlertAnswer {
+  endSilence(id: number, by: string): AlertingResponse {
     this.asked.push(['endSilence', id, by])
     return this.answer
   }
 
-  replay(which: { readonly ids?: readonly number[]; readonly channel?: string }, by: string): AlertAnswer {
+  replay(which: { readonly ids?: readonly number[]; readonly channel?: string }, by: string): AlertingResponse {
     this.asked.push(['replay', which, by])
     return this.answer
   }
@@ -120,7 +120,7 @@ export class FakeAlerting implements Alerting {
     })
   }
 
-  async heartbeat(name: string, beat: IncomingHeartbeat): Promise<AlertAnswer> {
+  async heartbeat(name: string, beat: IncomingHeartbeat): Promise<AlertingResponse> {
     if (!this.commit.ok) return this.commit
     if (!this.expected.includes(name)) {
       return { ok: false, code: 'unknown', sentence: 'No heartbeat of this name is expected.' }
@@ -133,7 +133,7 @@ export class FakeAlerting implements Alerting {
     return Object.fromEntries(keys.map((key) => [key, this.keys[key] ?? 'unknown']))
   }
 
-  countHook(hook: string, result: string): void {
+  countWebhookResult(hook: string, result: string): void {
     this.counted[hook] ??= {}
     const counts = this.counted[hook]
     counts[result] = (counts[result] ?? 0) + 1
@@ -154,7 +154,7 @@ export function fakeGate(over: Partial<WebhookAuth> = {}): WebhookAuth {
     query === wanted
   return {
     check: shows(HOOK_TOKEN),
-    relayCheck: shows(RELAY_TOKEN),
+    checkRelay: shows(RELAY_TOKEN),
     maxBodyBytes: 64 * 1024,
     ...over,
   }

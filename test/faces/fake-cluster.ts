@@ -63,11 +63,11 @@ export class FakeCluster implements ClusterWatch {
     return REFUSED
   }
 
-  async lookAtGuest() {
+  async inspectGuest() {
     return REFUSED
   }
 
-  async mobility() {
+  async migrationConstraints() {
     return REFUSED
   }
 

@@ -1,7 +1,7 @@
 import type { AuditFinding } from '../../src/core/audit/types.ts'
 import { EVENT_CODES, type EventCode } from '../../src/core/codes.ts'
 import type { Event, OperatorRequest, State } from '../../src/core/state/types.ts'
-import type { At } from '../../src/core/time.ts'
+import type { Instant } from '../../src/core/time.ts'
 import type { ReportedHealth } from '../../src/ports/alerting.ts'
 import type { ClusterWatch } from '../../src/ports/cluster.ts'
 import type {
@@ -9,11 +9,11 @@ import type {
   DaemonHealth,
   EventQuery,
   HostExplanation,
-  ProbeStat,
+  ProbeStats,
   StoredEvent,
 } from '../../src/ports/daemon.ts'
 import type { NodeWatchdogs } from '../../src/ports/node-watchdog.ts'
-import type { OrderAnswer } from '../../src/ports/updates.ts'
+import type { OrderResponse } from '../../src/ports/updates.ts'
 import { ago, HOUR, NOON, SECOND } from './clock.ts'
 import { FakeAlerting } from './fake-alerting.ts'
 import { healthySiteState } from './situation.ts'
@@ -36,11 +36,11 @@ export class FakeDaemon implements Daemon {
   readonly history: StoredEvent[] = []
   readonly #listeners = new Set<(event: Event) => void>()
   current: State
-  answer: (order: OperatorRequest) => OrderAnswer = () => ({ ok: true, code: 'claim-made', sentence: 'Recorded.' })
-  nextSteps: Record<string, { sentence: string; at?: At }> = {}
+  answer: (order: OperatorRequest) => OrderResponse = () => ({ ok: true, code: 'claim-made', sentence: 'Recorded.' })
+  nextSteps: Record<string, { sentence: string; at?: Instant }> = {}
   wrong: Partial<DaemonHealth> = {}
   storeWorks = true
-  clock: At = NOON
+  clock: Instant = NOON
 
   constructor(state: State = healthySiteState()) {
     this.current = state
@@ -50,7 +50,7 @@ export class FakeDaemon implements Daemon {
     return this.current
   }
 
-  now(): At {
+  now(): Instant {
     return this.clock
   }
 
@@ -80,7 +80,7 @@ export class FakeDaemon implements Daemon {
     return query.afterId === undefined ? matching.slice(-query.limit) : matching.slice(0, query.limit)
   }
 
-  async order(order: OperatorRequest): Promise<OrderAnswer> {
+  async order(order: OperatorRequest): Promise<OrderResponse> {
     this.orders.push(order)
     return this.answer(order)
   }
@@ -114,8 +114,8 @@ export class FakeDaemon implements Daemon {
     return this.watchdogs
   }
 
-  probeStats(): readonly ProbeStat[] {
-    const stat = (of: ProbeStat['of'], target: string, channel: string, says: 'life' | 'silence'): ProbeStat => ({
+  probeStats(): readonly ProbeStats[] {
+    const stat = (of: ProbeStats['of'], target: string, channel: string, says: 'life' | 'silence'): ProbeStats => ({
       of,
       target,
       channel,

@@ -1,7 +1,7 @@
 import { readFileSync, writeFileSync } from 'node:fs'
 import { afterAll, beforeAll, describe, expect, it } from 'vitest'
 import { parse, stringify } from 'yaml'
-import { NOTHING_TO_REPORT } from '../../scripts/grafana/checks.ts'
+import { NO_DATA_TEXT } from '../../scripts/grafana/checks.ts'
 import { generatedDashboards } from '../../scripts/grafana/files.ts'
 import { LAB_UPSD_USER } from '../../src/lab/servers/index.ts'
 import { homeLabWithUps } from '../../src/lab/world/index.ts'
@@ -107,7 +107,7 @@ describe.skipIf(missing !== undefined)('a real Prometheus that scrapes the lab a
 
   const queriesOf = ({ panels }) =>
     panels.flatMap(({ targets = [], fieldConfig }) => {
-      const mayBeEmpty = fieldConfig?.defaults.noValue === NOTHING_TO_REPORT
+      const mayBeEmpty = fieldConfig?.defaults.noValue === NO_DATA_TEXT
       return targets.map(({ expr, legendFormat }) => ({ expr, legend: legendFormat, mayBeEmpty }))
     })
 

@@ -1,9 +1,9 @@
 import { afterAll, beforeAll, describe, expect, it } from 'vitest'
-import { clusters, guests, history } from '../../src/api/cluster.ts'
+import { clusterListSchema, guestListSchema, historySchema } from '../../src/api/cluster.ts'
 import { SystemClock } from '../../src/app/system-clock.ts'
 import { watchCluster } from '../../src/clients/proxmox/watch.ts'
 import { LAB_API_TOKEN, type Lab, startLab } from '../../src/lab/servers/index.ts'
-import { claimNetwork, FREE_PORTS } from '../../src/lab/testing/network.ts'
+import { FREE_PORTS, reserveSubnet } from '../../src/lab/testing/network.ts'
 import { homeLabWithCluster } from '../../src/lab/world/index.ts'
 import type { ClusterWatch } from '../../src/ports/cluster.ts'
 import { FakeDaemon } from './fake-daemon.ts'
@@ -17,7 +17,7 @@ let served: TestServer
 
 /** The real client polls the lab's API over TLS, and the tests check what the HTTP API then serves. */
 beforeAll(async () => {
-  lab = await startLab({ spec: homeLabWithCluster(), network: await claimNetwork(), ports: FREE_PORTS, timeScale: 1 })
+  lab = await startLab({ spec: homeLabWithCluster(), network: await reserveSubnet(), ports: FREE_PORTS, timeScale: 1 })
   const clock = new SystemClock()
   const nodes = lab.state().hosts.filter(({ name }) => name.startsWith('pve'))
   const settings = {
@@ -52,11 +52,11 @@ const json = async (path: string) => JSON.parse(await text(path))
 
 describe('the HTTP API on a lab cluster', () => {
   it('the API shows the lab cluster, its quorum margin and its guests', async () => {
-    const [cluster] = clusters.parse(await json('/api/v1/clusters')).clusters
+    const [cluster] = clusterListSchema.parse(await json('/api/v1/clusters')).clusters
     expect(cluster).toMatchObject({ name: 'home', trusted: true, viewsAgree: true })
     expect(cluster?.quorum?.survivesFailures).toBeGreaterThan(0)
     expect(cluster?.nodes.every(({ online, version }) => online === true && version !== undefined)).toBe(true)
-    expect(guests.parse(await json('/api/v1/clusters/home/guests')).guests.length).toBeGreaterThan(0)
+    expect(guestListSchema.parse(await json('/api/v1/clusters/home/guests')).guests.length).toBeGreaterThan(0)
   })
 
   it('the lab cluster can be scraped under both sets of metric names', async () => {
@@ -70,17 +70,19 @@ describe('the HTTP API on a lab cluster', () => {
   it.each(['cpu', 'mem', 'disk', 'net', 'load'])(
     'the API returns the %s history of the lab cluster',
     async (metric) => {
-      const answer = history.parse(await json(`/api/v1/history?metric=${metric}`))
+      const answer = historySchema.parse(await json(`/api/v1/history?metric=${metric}`))
       expect(answer).toMatchObject({ target: 'cluster', timeframe: 'hour', resolutionS: 60, missing: [] })
       expect(answer.lines[0]?.avg).toBeGreaterThan(0)
     },
   )
 
   it('the API returns the history of a guest and of a storage', async () => {
-    const [guest] = guests.parse(await json('/api/v1/clusters/home/guests')).guests.filter(({ running }) => running)
-    expect(history.parse(await json(`/api/v1/history?metric=cpu&target=${guest?.vmid}`)).target).toBe(guest?.id)
-    const [storage] = clusters.parse(await json('/api/v1/clusters')).clusters[0]?.storages ?? []
+    const [guest] = guestListSchema
+      .parse(await json('/api/v1/clusters/home/guests'))
+      .guests.filter(({ running }) => running)
+    expect(historySchema.parse(await json(`/api/v1/history?metric=cpu&target=${guest?.vmid}`)).target).toBe(guest?.id)
+    const [storage] = clusterListSchema.parse(await json('/api/v1/clusters')).clusters[0]?.storages ?? []
     const target = `storage/${storage?.node}/${storage?.storage}`
-    expect(history.parse(await json(`/api/v1/history?metric=disk&target=${target}`)).lines[0]?.name).toBe('used')
+    expect(historySchema.parse(await json(`/api/v1/history?metric=disk&target=${target}`)).lines[0]?.name).toBe('used')
   })
 })

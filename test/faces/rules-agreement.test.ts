@@ -2,29 +2,29 @@ import { mkdtempSync, rmSync, writeFileSync } from 'node:fs'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { afterAll, describe, expect, it } from 'vitest'
-import { CLUSTER_RULES_PATH, clusterRules } from '../../scripts/cluster-rules.ts'
+import { CLUSTER_RULES_PATH, generateClusterRules } from '../../scripts/cluster-rules.ts'
 import type { Labels } from '../../src/core/alert-catalog/types.ts'
 import { CHECK_ALERTS, CHECKS } from '../../src/core/checks/catalog.ts'
-import { clusterOfContext } from '../../src/core/checks/frame/context.ts'
-import { observationsOf } from '../../src/core/checks/frame/judge.ts'
-import { runScene, type Scene } from '../../src/core/checks/testing/scene.ts'
+import { asClusterContext } from '../../src/core/checks/frame/context.ts'
+import { toAlertObservations } from '../../src/core/checks/frame/evaluate.ts'
+import { type CheckScenario, runCheckScenario } from '../../src/core/checks/testing/scenario.ts'
+import { onbootConfigs, pve3Dead, stoppedGuest } from '../../src/core/cluster/testing/fixtures.ts'
 import {
   buildClusterViews,
-  config,
+  buildGuestConfig,
   guest,
   lrm,
   NOW,
   nodeStatus,
-  read,
   storage,
   task,
+  timedReading,
 } from '../../src/core/cluster/testing/lab.ts'
-import { onbootConfigs, pve3Dead, stoppedGuest } from '../../src/core/cluster/testing/situations.ts'
 import { decide } from '../../src/core/decide.ts'
-import { apply } from '../../src/core/state/apply.ts'
+import { applyChanges } from '../../src/core/state/apply.ts'
 import { EMPTY_SNAPSHOT, initialState } from '../../src/core/state/initial.ts'
 import type { Input } from '../../src/core/state/types.ts'
-import { type At, later } from '../../src/core/time.ts'
+import { addMs, type Instant } from '../../src/core/time.ts'
 import { ObservedAlerts } from '../../src/engine/cluster/observed-alerts.ts'
 import { POLICY } from '../../src/engine/testing/fakes.ts'
 import { collectChecks } from '../../src/http/metrics/collect-checks.ts'
@@ -38,35 +38,35 @@ import { FakeCluster } from './fake-cluster.ts'
 // Each situation is played to the checks and the core's alerts. What the daemon would serve to Prometheus meanwhile goes
 // to promtool, which must find the same alerts firing at the same times.
 
-const RULES = clusterRules()[CLUSTER_RULES_PATH] ?? ''
+const RULES = generateClusterRules()[CLUSTER_RULES_PATH] ?? ''
 const MINUTE = 60_000
 const down = { guests: [stoppedGuest], configs: onbootConfigs }
 const full = { storages: [storage('pve1', 'local', { usedBytes: 93 }), storage('pve2', 'local', { usedBytes: 93 })] }
 const service = { sid: 'vm:100', node: 'pve1', state: 'started', requestState: 'started' }
 
-const SCENES: Readonly<Record<string, Scene>> = {
-  ...Object.fromEntries(Object.entries(SITUATIONS).map(([name, [cluster, clues]]) => [name, { cluster, clues }])),
+const SCENES: Readonly<Record<string, CheckScenario>> = {
+  ...Object.fromEntries(Object.entries(SITUATIONS).map(([name, [cluster, evidence]]) => [name, { cluster, evidence }])),
   'all is well': { cluster: { guests: [guest(100, 'pve1')], configs: onbootConfigs } },
   'a node is dead': { cluster: { specs: pve3Dead } },
-  'a node is off on purpose': { cluster: { specs: pve3Dead }, clues: { nodesExpectedDown: ['pve3'] } },
-  'a node is off in a power failure': { cluster: { specs: pve3Dead }, clues: { powerFailure: 'On battery.' } },
+  'a node is off on purpose': { cluster: { specs: pve3Dead }, evidence: { nodesExpectedDown: ['pve3'] } },
+  'a node is off in a power failure': { cluster: { specs: pve3Dead }, evidence: { powerFailure: 'On battery.' } },
   'a stopped guest is tagged no-alert': { cluster: { ...down, guests: [{ ...stoppedGuest, tags: ['no-alert'] }] } },
   'a stopped guest is being backed up': {
     cluster: { ...down, guests: [{ ...stoppedGuest, lock: 'backup' }], tasks: [task('vzdump', 'pve1', '100')] },
   },
   'a guest is frozen': {
-    cluster: { guests: [guest(101, 'pve1', { status: 'io-error' })], configs: { 'qemu/101': config() } },
+    cluster: { guests: [guest(101, 'pve1', { status: 'io-error' })], configs: { 'qemu/101': buildGuestConfig() } },
   },
   'one full storage has a higher threshold': {
     cluster: full,
     settings: { overrides: [{ node: 'pve2', storage: 'local', thresholds: { storageFull: 95 } }] },
   },
   'a resource manager hangs': { cluster: { ha: { services: [service], lrms: [lrm('pve1', 'active', true)] } } },
-  'a clock is wrong': { cluster: { specs: { pve1: { view: { own: read(nodeStatus({ clockS: 0 })) } } } } },
+  'a clock is wrong': { cluster: { specs: { pve1: { view: { own: timedReading(nodeStatus({ clockS: 0 })) } } } } },
   'a kernel and a package wait': {
     cluster: {
       view: {
-        updates: read({
+        updates: timedReading({
           pending: [{ package: 'a', to: '2' }],
           runningKernel: '6.8.1-1-pve',
           newestKernel: '6.8.2-1-pve',
@@ -98,8 +98,8 @@ const RELEASED_LABELS: Readonly<Record<string, readonly string[]>> = {
 }
 
 /** Moves the readings that a situation gives explicitly to the current time. */
-function refreshed<T>(value: T, now: At): T {
-  const shift = (key: string, each: unknown) => (key === 'at' ? later(each as At, now.monoMs - NOW.monoMs) : each)
+function refreshed<T>(value: T, now: Instant): T {
+  const shift = (key: string, each: unknown) => (key === 'at' ? addMs(each as Instant, now.monoMs - NOW.monoMs) : each)
   return JSON.parse(JSON.stringify(value), shift)
 }
 
@@ -111,22 +111,25 @@ function selector(labels: Labels): string {
 }
 
 /** Plays a situation and its end. Returns the scraped series, and the labels of the firing alerts at each step. */
-function play(scene: Scene, stepMs: number, steps: number) {
+function play(scene: CheckScenario, stepMs: number, steps: number) {
   let now = NOW
   let state = initialState(EMPTY_SNAPSHOT, { ...POLICY, hosts: [], devices: [] }, now)
-  const feed = (input: Input) => {
-    state = apply(state, decide(state, input, now).changes)
+  const dispatch = (input: Input) => {
+    state = applyChanges(state, decide(state, input, now).changes)
   }
-  const observed = new ObservedAlerts({ feed, alerts: () => state.alerts, clock: { now: () => now } as never })
+  const observed = new ObservedAlerts({ dispatch, alerts: () => state.alerts, clock: { now: () => now } as never })
   const series = new Map<string, string[]>()
   const firing: Labels[][] = []
-  for (let step = 0; step < steps + RECOVERY_STEPS; step += 1, now = later(now, stepMs)) {
-    const current: Scene = step < steps ? scene : { clues: { fences: {} } }
-    const [cluster, clues] = [{ ...refreshed(current.cluster ?? {}, now), now }, refreshed(current.clues ?? {}, now)]
+  for (let step = 0; step < steps + RECOVERY_STEPS; step += 1, now = addMs(now, stepMs)) {
+    const current: CheckScenario = step < steps ? scene : { evidence: { imminentFences: {} } }
+    const [cluster, evidence] = [
+      { ...refreshed(current.cluster ?? {}, now), now },
+      refreshed(current.evidence ?? {}, now),
+    ]
     const open = observed.open()
-    const checked = runScene(CHECKS.cluster, { ...current, cluster, clues, open })
-    observed.reportFindings(observationsOf(checked).findings, open)
-    feed({ kind: 'wake' })
+    const checked = runCheckScenario(CHECKS.cluster, { ...current, cluster, evidence, open })
+    observed.reportFindings(toAlertObservations(checked).findings, open)
+    dispatch({ kind: 'wake' })
     const alerts = Object.values(state.alerts).filter((each) => each.state === 'firing')
     firing.push(alerts.flatMap(({ name, fired }) => (CHECK_ALERTS.has(name) && fired ? [fired.labels] : [])))
 
@@ -140,7 +143,7 @@ function play(scene: Scene, stepMs: number, steps: number) {
     })
     const watched = {
       watch: new FakeCluster(buildClusterViews(cluster)),
-      model: clusterOfContext(checked.context)!.model,
+      model: asClusterContext(checked.context)!.model,
     }
     const target = resolveScrapeTarget([watched], 'home')
     const text = target.ok ? renderPve(target.scope, { cluster: true, node: true }) : ''

@@ -1,9 +1,9 @@
 import { readFileSync } from 'node:fs'
 import { describe, expect, it } from 'vitest'
 import { parse } from 'yaml'
-import { CLUSTER_RULES_PATH, clusterRules } from '../../scripts/cluster-rules.ts'
+import { CLUSTER_RULES_PATH, generateClusterRules } from '../../scripts/cluster-rules.ts'
 import { CHECK_ALERTS } from '../../src/core/checks/catalog.ts'
-import { SILENCING_TAGS_PATTERN } from '../../src/core/cluster/guest-duty.ts'
+import { SILENCING_TAGS_PATTERN } from '../../src/core/cluster/guest-state.ts'
 import { METRICS } from '../../src/http/metrics/table.ts'
 import { testRulesWithPromtool } from './promtool-rules.ts'
 
@@ -35,7 +35,7 @@ describe('alert rules about clusters', () => {
   })
 
   it('the file of cluster rules is what `npm run generate` writes', () => {
-    expect(readFileSync(RULES, 'utf8')).toBe(clusterRules()[CLUSTER_RULES_PATH])
+    expect(readFileSync(RULES, 'utf8')).toBe(generateClusterRules()[CLUSTER_RULES_PATH])
   })
 
   it('the cluster rules are silenced by the same tags as the watchdog’s own alerts', () => {

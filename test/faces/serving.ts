@@ -55,7 +55,7 @@ export async function startTestServer(
     port: 0,
     host: '127.0.0.1',
     ...(hooks === undefined ? {} : { hooks }),
-    onFault: (error) => faults.push(error),
+    onInternalError: (error) => faults.push(error),
     onNotice: (sentence) => notices.push(sentence),
   })
   const tcp = http.tcp()

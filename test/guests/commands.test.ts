@@ -1,5 +1,5 @@
 import { expect, test, vi } from 'vitest'
-import { requiredPrivilegesOf } from '../../src/core/audit/access/features.ts'
+import { getRequiredPrivileges } from '../../src/core/audit/access/features.ts'
 import { failure } from '../../src/core/result.ts'
 import { addTask } from '../../src/lab/world/cluster/tasks.ts'
 import type { GuestSoftware } from '../../src/lab/world/cluster/types.ts'
@@ -26,7 +26,7 @@ test.for(['7.4', '8.4', '9.2'] as const)(
   async (version) => {
     const features = ['views', 'guest-resets', 'guest-watchdog', 'guest-recover'] as const
     const privileges = features
-      .flatMap((each) => requiredPrivilegesOf(each, Number(version[0])))
+      .flatMap((each) => getRequiredPrivileges(each, Number(version[0])))
       .map(({ anyOf }) => anyOf[0]!)
     const site = await openGuestSite({ version, privileges, recovery: RECOVERY })
     const { commands } = site

@@ -46,7 +46,7 @@ test('an audit inspects 20 VMs of a node, and skips those whose watchdog is know
   const site = await openGuestSite({ others: many(21, ['pve1']) })
   site.system('qemu/121').feeder = undefined
   const verdicts = async () =>
-    (await auditGuests(site.parts.vms, site.parts.model().guests, site.tracks().all)).map(({ verdict }) => verdict)
+    (await auditGuests(site.parts.vms, site.parts.model().guests, site.guestStates().all)).map(({ verdict }) => verdict)
   expect(await verdicts()).toEqual([...Array(20).fill('fed'), 'unknown'])
   await site.pass(1.5)
   expect(await verdicts()).toEqual(['unfed'])
@@ -55,5 +55,5 @@ test('an audit inspects 20 VMs of a node, and skips those whose watchdog is know
 test('a guest agent response larger than 64 KiB is dropped', async () => {
   const site = await openGuestSite()
   site.system().os = 'x'.repeat(64 * 1024)
-  expect(await site.parts.vms.systemId(site.guest())).toMatchObject({ ok: false, code: 'too-large' })
+  expect(await site.parts.vms.getOsId(site.guest())).toMatchObject({ ok: false, code: 'too-large' })
 })

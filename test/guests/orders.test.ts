@@ -2,12 +2,12 @@ import { expect, test } from 'vitest'
 import type { ClusterViews, GuestConfig, GuestRow, NodeView, Task } from '../../src/core/cluster/types.ts'
 import type { GuestOrder } from '../../src/core/guests/orders.ts'
 import type { Input } from '../../src/core/state/types.ts'
-import { later } from '../../src/core/time.ts'
+import { addMs } from '../../src/core/time.ts'
 import { GuestOrderService } from '../../src/engine/guests/orders.ts'
 import { ManualClock } from '../../src/engine/testing/manual-clock.ts'
 import { createTestRunner } from '../../src/engine/testing/runner.ts'
-import { guestDetailsOf, guestListOf } from '../../src/http/page/guests.ts'
-import { previewOf } from '../../src/http/page/preview.ts'
+import { buildGuestList, loadGuestDetails } from '../../src/http/page/guests.ts'
+import { buildPreview } from '../../src/http/page/preview.ts'
 import type { WritableCluster } from '../../src/ports/write-access.ts'
 import { NOON } from '../faces/clock.ts'
 import { healthyViews } from '../faces/cluster-situation.ts'
@@ -63,9 +63,9 @@ function siteWith(situation: Situation, state = healthySiteState()) {
     clock,
     watches,
     state: () => state,
-    feed: (input: Input) => input.kind === 'noted' && log.push(input.sentence),
+    dispatch: (input: Input) => input.kind === 'noted' && log.push(input.sentence),
     perform: (action) => runner.perform(action),
-    targetOf: ({ node }) => ({ node, host: node }),
+    toHoldTarget: ({ node }) => ({ node, host: node }),
   })
   const daemon = Object.assign(new FakeDaemon(state), { watched: [watch], guestOrders: () => orders })
   return { orders, log, vm, watch, daemon }
@@ -116,7 +116,7 @@ test('no guest is started on a host that an update or a recovery test has emptie
     purpose: 'update',
     goal: 'hands-off',
     blocks: ['recovery'],
-    until: { at: later(NOON, 60_000) },
+    until: { at: addMs(NOON, 60_000) },
   } as const
   const { orders, log } = siteWith(STOPPED, { ...state, requests: { [claim.id]: claim } })
   expect([await orders.run('start', APP), log]).toMatchObject([{ ok: false, code: 'updating' }, []])
@@ -159,9 +159,9 @@ test('a VM that freezes again after the task has succeeded is not reported as re
 
 test('the page offers an action only where it fits, and its preview sends nothing', async () => {
   const { daemon, log } = siteWith(FROZEN)
-  const offered = guestListOf(daemon).guests.filter(({ action }) => action !== undefined)
+  const offered = buildGuestList(daemon).guests.filter(({ action }) => action !== undefined)
   expect(offered).toMatchObject([{ id: 'home/qemu/102', state: 'frozen', tone: 'critical' }])
-  expect(await previewOf(daemon, offered[0]!.action!)).toMatchObject({
+  expect(await buildPreview(daemon, offered[0]!.action!)).toMatchObject({
     value: {
       refused: undefined,
       call: { path: '/api/v1/guests/resume', body: { cluster: 'home', guest: 'qemu/102' } },
@@ -173,9 +173,9 @@ test('the page offers an action only where it fits, and its preview sends nothin
 test('a guest’s screen lists its own events and tasks, and not those of a guest with a similar number', async () => {
   const { daemon } = siteWith({ tasks: [{ ...MIGRATION, endS: MIGRATION.startS, status: 'no tunnel' }] })
   for (const name of ['app3 (102)', 'other (1020)', 'qemu/1021']) daemon.report('guest-started', `Started ${name}.`)
-  expect((await guestDetailsOf(daemon, 'home/qemu/102'))?.events.map(({ sentence }) => sentence).sort()).toEqual([
+  expect((await loadGuestDetails(daemon, 'home/qemu/102'))?.events.map(({ sentence }) => sentence).sort()).toEqual([
     'Migration on pve1 by root@pam failed: no tunnel.',
     'Started app3 (102).',
   ])
-  expect(await guestDetailsOf(daemon, 'home/qemu/999')).toBeUndefined()
+  expect(await loadGuestDetails(daemon, 'home/qemu/999')).toBeUndefined()
 })

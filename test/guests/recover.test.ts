@@ -1,5 +1,5 @@
 import { expect, test, vi } from 'vitest'
-import { siteHold } from '../../src/core/guests/recover.ts'
+import { findGlobalHold } from '../../src/core/guests/recover.ts'
 import { failure } from '../../src/core/result.ts'
 import { Draft } from '../../src/core/state/draft.ts'
 import type { PowerRequest } from '../../src/core/state/features/power.ts'
@@ -51,7 +51,7 @@ test('a hung VM is reset once after its timeout, and the budget is persisted fir
   await site.pass(4)
   expect(site.calls(/reset$/)).toMatchObject([{ path: '/nodes/pve1/qemu/100/status/reset', status: 200 }])
   expect(site.counts()).toEqual({ watchdog: 0, probable: 0, recovery: 1 })
-  expect(site.said('guest-recovering')).toEqual([expect.stringContaining('1 reset in 24 hours')])
+  expect(site.messages('guest-recovering')).toEqual([expect.stringContaining('1 reset in 24 hours')])
 })
 
 test.for<[string, string, Happening]>([
@@ -76,19 +76,19 @@ test.for<[string, string, Happening]>([
   [
     'its probes are broken',
     'probes-unknown',
-    ({ parts }) => vi.spyOn(parts, 'probe').mockResolvedValue({ answered: [], dead: [] }),
+    ({ parts }) => vi.spyOn(parts, 'probe').mockResolvedValue({ responded: [], dead: [] }),
   ],
   [
     'its tasks cannot be read',
     'last-look',
-    ({ parts }) => vi.spyOn(parts.watch, 'lookAtGuest').mockResolvedValue(failure('timeout', 'No reply.')),
+    ({ parts }) => vi.spyOn(parts.watch, 'inspectGuest').mockResolvedValue(failure('timeout', 'No reply.')),
   ],
 ])('a hung VM is reported and never reset while %s', async ([, code, happen]) => {
   const site = await hung()
   await happen(site)
   await site.pass(ENOUGH)
   expect(resets(site)).toBe(0)
-  expect(site.said('guest-hung')[0]).toContain(`(Reason code: ${code})`)
+  expect(site.messages('guest-hung')[0]).toContain(`(Reason code: ${code})`)
   expect(site.isHungAlertFiring()).toBe(true)
 })
 
@@ -96,8 +96,8 @@ test.for<[string, SiteSpec, Happening?]>([
   ['guests.recover is off', { recovery: undefined }],
   ['it has no agent', { web: { agent: false } }],
   ['its agent has never answered', {}, (site) => Object.assign(site.system(), { agent: 'stopped' })],
-  ['it has never answered a probe', { parts: { probe: async ({ id }) => ({ answered: [], dead: [id] }) } }],
-  ['it still answers probes', { parts: { probe: async ({ id }) => ({ answered: [id], dead: [] }) } }],
+  ['it has never answered a probe', { parts: { probe: async ({ id }) => ({ responded: [], dead: [id] }) } }],
+  ['it still answers probes', { parts: { probe: async ({ id }) => ({ responded: [id], dead: [] }) } }],
   ['it is tagged no-recover', { web: { tags: ['no-recover'] } }],
   ['it has only just been started', {}, (site) => Object.assign(site.guest(), { sinceMs: site.lab.nowMs() })],
 ])('an inactive VM is never reset if %s', async ([, spec, before]) => {
@@ -149,8 +149,8 @@ test.for<[string, Happening]>([
 ])('a VM that %s during the final check is not reset', async ([, happen]) => {
   const site = await hung()
   const { watch } = site.parts
-  const look = watch.lookAtGuest.bind(watch)
-  const looked = vi.spyOn(watch, 'lookAtGuest').mockImplementation(async (...asked) => {
+  const look = watch.inspectGuest.bind(watch)
+  const looked = vi.spyOn(watch, 'inspectGuest').mockImplementation(async (...asked) => {
     await happen(site)
     return look(...asked)
   })
@@ -158,14 +158,14 @@ test.for<[string, Happening]>([
   expect([looked.mock.calls.length, resets(site)]).toEqual([1, 0])
 })
 
-type Look = Extract<Awaited<ReturnType<GuestSite['parts']['watch']['lookAtGuest']>>, { ok: true }>['value']
+type Look = Extract<Awaited<ReturnType<GuestSite['parts']['watch']['inspectGuest']>>, { ok: true }>['value']
 
 /** Lets a VM hang until its final check, and calls `happen` while that check waits for its reply. */
 async function lastLook(happen: (site: GuestSite, look: Look) => unknown, spec?: SiteSpec) {
   const site = await hung(spec)
   const { watch } = site.parts
-  const look = watch.lookAtGuest.bind(watch)
-  const looked = vi.spyOn(watch, 'lookAtGuest').mockImplementation(async (...asked) => {
+  const look = watch.inspectGuest.bind(watch)
+  const looked = vi.spyOn(watch, 'inspectGuest').mockImplementation(async (...asked) => {
     const found = structuredClone(await look(...asked))
     if (found.ok) await happen(site, found.value)
     return found
@@ -187,7 +187,7 @@ test('a VM is reset after a final check that takes 30 seconds, but not after a l
   expect(resets(await lastLook((site) => site.advance(30_000)))).toBe(1)
   const site = await lastLook((site) => site.advance(30_001))
   expect(resets(site)).toBe(0)
-  expect(site.said('guest-hung')).toEqual([
+  expect(site.messages('guest-hung')).toEqual([
     expect.stringContaining('pve1 is responding too slowly. (Reason code: last-look)'),
   ])
 })
@@ -203,7 +203,7 @@ test.for<[string, string, (site: GuestSite, look: Look) => unknown]>([
   ['finds a task that only the cluster lists', 'task', listedAs({ task: { type: 'qmigrate' } })],
 ])('a VM is not reset if the final check %s', async ([, code, happen]) => {
   const site = await lastLook(happen)
-  expect([resets(site), site.said('guest-hung')]).toEqual([0, [expect.stringContaining(`(Reason code: ${code})`)]])
+  expect([resets(site), site.messages('guest-hung')]).toEqual([0, [expect.stringContaining(`(Reason code: ${code})`)]])
 })
 
 test('a VM that has moved to another node by the final check is not reset', async () => {
@@ -213,13 +213,13 @@ test('a VM that has moved to another node by the final check is not reset', asyn
 test('no reset is decided once the watchdog is stopping', async () => {
   const stopping = new AbortController()
   const site = await lastLook(() => stopping.abort(), { parts: { signal: stopping.signal } })
-  expect([resets(site), site.said('guest-recovering')]).toEqual([0, []])
+  expect([resets(site), site.messages('guest-recovering')]).toEqual([0, []])
 })
 
 test.for<[string, Happening]>([
   [
     'answers a probe',
-    ({ parts }) => vi.spyOn(parts, 'probe').mockImplementation(async ({ id }) => ({ answered: [id], dead: [] })),
+    ({ parts }) => vi.spyOn(parts, 'probe').mockImplementation(async ({ id }) => ({ responded: [id], dead: [] })),
   ],
   ['loses its storage', ({ lab }) => lab.act({ kind: 'hang', host: 'nas' })],
 ])('a VM that %s just after the decision to reset it is not reset', async ([, happen]) => {
@@ -251,7 +251,7 @@ test('the boot grace and both budgets hold across restarts of the watchdog', asy
   const keepsHanging = async (minutes: number) => {
     site.restartWatchdog()
     await site.pass(minutes, site.hang)
-    return [resets(site), /\(Reason code: (.*?)\)/.exec(site.said('guest-hung').at(-1) ?? '')?.[1]]
+    return [resets(site), /\(Reason code: (.*?)\)/.exec(site.messages('guest-hung').at(-1) ?? '')?.[1]]
   }
   expect(await keepsHanging(2.5)).toEqual([1, undefined])
   expect(await keepsHanging(3)).toEqual([1, 'boot-grace'])
@@ -271,8 +271,8 @@ test('the boot grace and both budgets hold across restarts of the watchdog', asy
 test('a reset that Proxmox refuses is reported, counted against the budget, and not retried immediately', async () => {
   const site = await hung({ privileges: ['Sys.Audit', 'VM.Audit', 'Datastore.Audit', 'VM.GuestAgent.Audit'] })
   await site.pass(5)
-  expect(site.said('guest-recovery-failed')).toEqual([expect.stringContaining('VM.PowerMgmt')])
-  expect(site.tracks().of(WEB).record).toMatchObject({ outageResets: 1, counts: { recovery: 0 } })
+  expect(site.messages('guest-recovery-failed')).toEqual([expect.stringContaining('VM.PowerMgmt')])
+  expect(site.guestStates().of(WEB).record).toMatchObject({ outageResets: 1, counts: { recovery: 0 } })
 })
 
 test('a follower leaves guests alone, and as the leader it keeps to the budget that it inherits', async () => {
@@ -284,44 +284,44 @@ test('a follower leaves guests alone, and as the leader it keeps to the budget t
   expect(await site.commands.disable({ guest: 'web', by: 'anna' })).toMatchObject({ sentence: 'b leads.' })
   expect(site.calls(/qemu/)).toHaveLength(before)
 
-  const value = { ...site.tracks().of(WEB).record, outageResets: 2 }
+  const value = { ...site.guestStates().of(WEB).record, outageResets: 2 }
   site.store.write([{ collection: 'guestRecords', key: `main/${WEB}`, value }])
   gate.refusal.mockReturnValue(undefined)
-  site.roleChanged()
+  site.handleRoleChange()
   await site.pass(ENOUGH)
-  expect(site.said('guest-hung')).toEqual([expect.stringContaining('outage-budget')])
+  expect(site.messages('guest-hung')).toEqual([expect.stringContaining('outage-budget')])
 })
 
 test('a leader that etcd does not confirm sends no reset', async () => {
   const gate = { refusal: () => undefined, permit: async () => failure('not-leader', 'b leads.') }
   const site = await hung({ parts: { gate } })
   await site.pass(ENOUGH)
-  expect([resets(site), site.said('guest-recovery-failed')]).toEqual([0, [expect.stringContaining('b leads.')]])
+  expect([resets(site), site.messages('guest-recovery-failed')]).toEqual([0, [expect.stringContaining('b leads.')]])
 })
 
 test('no guest is reset during a power failure, or if it is recovered as a host', () => {
   const state = healthySiteState()
   const policy = { ...state.policy, ups: { units: [] } }
   const failing = { ...state, policy, powerOutages: { 1: { phase: 'returning', dryRun: false } } } as unknown as State
-  expect(siteHold(state, { host: 'pve1' }, NOON)).toBeUndefined()
-  expect(siteHold(failing, { host: 'pve1' }, NOON)?.code).toBe('power-failure')
-  expect(siteHold(state, { host: 'pve1', guestHost: 'pve2' }, NOON)?.code).toBe('has-power-device')
+  expect(findGlobalHold(state, { host: 'pve1' }, NOON)).toBeUndefined()
+  expect(findGlobalHold(failing, { host: 'pve1' }, NOON)?.code).toBe('power-failure')
+  expect(findGlobalHold(state, { host: 'pve1', guestHost: 'pve2' }, NOON)?.code).toBe('has-power-device')
 })
 
 test.for(['pve1', 'web'])('a pause of %s holds back a guest that is itself a host', (target) => {
   const request = { id: 'r', target, purpose: 'operator', goal: 'hands-off', blocks: ['recovery'] }
   const state = healthySiteState({ requests: { r: request as unknown as PowerRequest } })
-  expect(siteHold(state, { host: 'pve1', guestHost: 'web' }, NOON)?.code).toBe('paused')
+  expect(findGlobalHold(state, { host: 'pve1', guestHost: 'web' }, NOON)?.code).toBe('paused')
 })
 
 test('no guest is reset from the first second on battery, or in a forced dry run', () => {
   const state = healthySiteState()
   const policy = { ...state.policy, ups: { units: [{ name: 'rack' }] } }
   const upsUnits = { rack: { supply: 'battery', lastReplyAt: NOON } }
-  expect(siteHold({ ...state, policy, upsUnits } as unknown as State, { host: 'pve1' }, NOON)?.code).toBe(
+  expect(findGlobalHold({ ...state, policy, upsUnits } as unknown as State, { host: 'pve1' }, NOON)?.code).toBe(
     'power-failure',
   )
   const draft = new Draft(state, NOON)
-  draft.putMeta({ forcedDryRun: 'The state was lost.' })
-  expect(siteHold(draft.state, { host: 'pve1' }, NOON)?.code).toBe('dry-run')
+  draft.updateMeta({ forcedDryRun: 'The state was lost.' })
+  expect(findGlobalHold(draft.state, { host: 'pve1' }, NOON)?.code).toBe('dry-run')
 })

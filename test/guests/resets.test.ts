@@ -1,5 +1,5 @@
 import { expect, test } from 'vitest'
-import { qemuEventsIn } from '../../src/core/guests/resets.ts'
+import { parseQemuEvents } from '../../src/core/guests/resets.ts'
 import { resetGuest } from '../../src/lab/world/cluster/guest-system.ts'
 import { type GuestSite, openGuestSite, RECOVERY, type SiteSpec, WATCHDOG, WEB } from './site.ts'
 
@@ -25,7 +25,7 @@ test.for([
     await site.pass(4.5, site.readJournal)
     expect(site.counts()).toEqual({ ...NONE, [cause]: times })
   }
-  const said = [...site.said('guest-watchdog-expired'), ...site.said('guest-reset-probable')]
+  const said = [...site.messages('guest-watchdog-expired'), ...site.messages('guest-reset-probable')]
   expect(said).toEqual([expect.stringContaining(words), expect.stringMatching(/^web \(100\) on pve1 .* 2 times/)])
 })
 
@@ -50,7 +50,7 @@ test('an agent that comes up hours after the journal reported the reset adds not
   await site.advance(3 * 3_600_000)
   site.system().agent = 'running'
   await site.pass(1)
-  expect(site.tracks().of(WEB).signs.boot?.timer?.causedBoot).toBe(true)
+  expect(site.guestStates().of(WEB).observations.boot?.timer?.causedBoot).toBe(true)
   expect(site.counts()).toEqual({ ...NONE, watchdog: 1 })
 })
 
@@ -75,7 +75,7 @@ test.for<[string, boolean, (site: GuestSite) => unknown]>([
     'rolled back to a boot that its watchdog once caused',
     true,
     (site) =>
-      Object.assign(site.system(), { processes: 7, boots: 9, bootedByWatchdog: true, bootedMs: site.lab.nowMs() }),
+      Object.assign(site.system(), { processCount: 7, boots: 9, bootedByWatchdog: true, bootedMs: site.lab.nowMs() }),
   ],
   [
     'rebooted from inside while its device is still pending',
@@ -109,7 +109,7 @@ test('a migration is not a reset, although bootstatus is still set, and the coun
   expect(site.counts()).toEqual({ ...NONE, watchdog: 1 })
   await site.hang()
   await site.pass(1)
-  expect(site.said('guest-watchdog-expired')[1]).toMatch(/on pve2 .* 2 times/)
+  expect(site.messages('guest-watchdog-expired')[1]).toMatch(/on pve2 .* 2 times/)
 })
 
 test.for([true, false])(
@@ -128,7 +128,7 @@ test.for([true, false])(
     resetGuest(site.lab.world, site.cluster, site.guest(), true)
     await site.pass(1)
     expect(site.isHungAlertFiring()).toBe(false)
-    expect(site.said('guest-watchdog-expired')).toEqual([expect.stringContaining('was paused by its watchdog')])
+    expect(site.messages('guest-watchdog-expired')).toEqual([expect.stringContaining('was paused by its watchdog')])
   },
 )
 
@@ -150,6 +150,6 @@ test('a guest that is destroyed leaves no record', async () => {
 
 test('only the lines of qmeventd itself are events', () => {
   const lines = ['qmeventd[9]: 100', 'sshd[9]: 101', 'sshd[9]: Invalid user qmeventd[9]: 102']
-  const events = qemuEventsIn(lines.map((start) => `Nov 20 18:47:14 pve1 ${start}: got QMP event: WATCHDOG`))
+  const events = parseQemuEvents(lines.map((start) => `Nov 20 18:47:14 pve1 ${start}: got QMP event: WATCHDOG`))
   expect(events).toMatchObject([{ vmid: 100, event: 'WATCHDOG' }])
 })

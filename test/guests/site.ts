@@ -2,24 +2,24 @@ import { once } from 'node:events'
 import { expect, onTestFinished } from 'vitest'
 import { watchCluster } from '../../src/clients/proxmox/watch.ts'
 import { buildClusterModel } from '../../src/core/cluster/model.ts'
-import { siteHold } from '../../src/core/guests/recover.ts'
+import { findGlobalHold } from '../../src/core/guests/recover.ts'
 import type { GuestRecoveryPolicy } from '../../src/core/state/features/guests.ts'
 import type { Input } from '../../src/core/state/types.ts'
 import { GuestCommands } from '../../src/engine/guests/commands.ts'
+import type { GuestMonitorDeps } from '../../src/engine/guests/deps.ts'
 import { GuestMonitor } from '../../src/engine/guests/monitor.ts'
-import type { GuestParts } from '../../src/engine/guests/parts.ts'
 import { createTestRunner } from '../../src/engine/testing/runner.ts'
 import { MemoryServiceJournal } from '../../src/engine/testing/service-journal.ts'
 import { LAB_API_TOKEN, startLab } from '../../src/lab/servers/index.ts'
 import { ALL_PRIVILEGES } from '../../src/lab/servers/pve/options.ts'
-import { claimNetwork, FREE_PORTS } from '../../src/lab/testing/network.ts'
-import { systemOf } from '../../src/lab/world/cluster/guest-system.ts'
+import { FREE_PORTS, reserveSubnet } from '../../src/lab/testing/network.ts'
+import { getGuestSystem } from '../../src/lab/world/cluster/guest-system.ts'
 import type { GuestSpec } from '../../src/lab/world/cluster/spec.ts'
 import { homeLab, type ProxmoxVersion } from '../../src/lab/world/index.ts'
 import type { Clock } from '../../src/ports/clock.ts'
 import { Rig } from '../own-alerts/rig.ts'
 
-const NETWORK = await claimNetwork()
+const NETWORK = await reserveSubnet()
 const INTERVAL_MS = 30_000
 
 export const WEB = 'qemu/100'
@@ -42,7 +42,7 @@ export type SiteSpec = {
   readonly recovery?: GuestRecoveryPolicy
   /** Whether the node package is installed, so that qmeventd logs events. */
   readonly qmeventd?: boolean
-  readonly parts?: Partial<GuestParts>
+  readonly parts?: Partial<GuestMonitorDeps>
 }
 
 export type GuestSite = Awaited<ReturnType<typeof openGuestSite>>
@@ -68,7 +68,7 @@ export async function openGuestSite(spec: SiteSpec = {}) {
   // The runner gets the same object as the monitor, so that tests can observe its calls.
   const watches = () => [Object.assign(watch, { vms: () => vms })]
   const runner = createTestRunner({ clock, watches, state: () => core.state, gate: spec.parts?.gate })
-  const parts: GuestParts = {
+  const parts: GuestMonitorDeps = {
     clock,
     watch,
     vms,
@@ -76,15 +76,16 @@ export async function openGuestSite(spec: SiteSpec = {}) {
     model: () => buildClusterModel(watch.views(), core.now),
     intervalMs: INTERVAL_MS,
     journal: store,
-    feed: (input) => {
+    dispatch: (input) => {
       inputs.push(input)
       core.change(undefined, input)
     },
     alerts: () => core.state.alerts,
     log: () => {},
     recovery: () => spec.recovery,
-    siteHold: ({ node }) => siteHold(core.state, { host: node }, core.now),
-    probe: async ({ id }) => (systemOf(guest(id)).frozen ? { answered: [], dead: [id] } : { answered: [id], dead: [] }),
+    findGlobalHold: ({ node }) => findGlobalHold(core.state, { host: node }, core.now),
+    probe: async ({ id }) =>
+      getGuestSystem(guest(id)).frozen ? { responded: [], dead: [id] } : { responded: [id], dead: [] },
     ownAddresses: () => [],
     signal,
     ...spec.parts,
@@ -107,12 +108,12 @@ export async function openGuestSite(spec: SiteSpec = {}) {
     advance,
     readJournal,
     commands: new GuestCommands(() => [monitor]),
-    system: (id = WEB) => systemOf(guest(id)),
+    system: (id = WEB) => getGuestSystem(guest(id)),
     hang: (id = WEB) => lab.act({ kind: 'guest-hang', guest: id }),
-    tracks: () => monitor.tracks,
-    counts: () => monitor.tracks.of(WEB).record.counts,
+    guestStates: () => monitor.guestStates,
+    counts: () => monitor.guestStates.of(WEB).record.counts,
     /** Returns the messages of the events with this code. */
-    said: (code: string) =>
+    messages: (code: string) =>
       inputs.flatMap((each) => (each.kind === 'noted' && each.code === code ? [each.sentence] : [])),
     isHungAlertFiring: () => core.state.alerts[`ProxmoxGuestHung/main/${WEB}`]?.state === 'firing',
     calls: (pattern: RegExp) =>
@@ -120,7 +121,7 @@ export async function openGuestSite(spec: SiteSpec = {}) {
         .proxmox()
         .calls()
         .filter(({ verb, path }) => pattern.test(`${verb} ${path}`)),
-    roleChanged: () => monitor.roleChanged(),
+    handleRoleChange: () => monitor.handleRoleChange(),
     restartWatchdog() {
       monitor = new GuestMonitor(parts)
     },

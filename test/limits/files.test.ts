@@ -5,7 +5,7 @@ import { join } from 'node:path'
 import { afterEach, beforeEach, expect, test, vi } from 'vitest'
 import { loadConfiguration } from '../../src/app/configuration/load.ts'
 import { readInChildProcess, summarizeProblems } from '../../src/app/configuration/read-in-child.ts'
-import { rawLines } from '../../src/cli/journal/raw-lines.ts'
+import { readRawLines } from '../../src/cli/journal/raw-lines.ts'
 import { formatProblems, type Problem } from '../../src/config/problem.ts'
 import { run } from '../faces/command-line.ts'
 import { capped, PROGRAM_HEAP_MIB, preload } from './heap-cap.ts'
@@ -98,7 +98,7 @@ test('a reload reads with a heap of 1 GiB, and is refused if that process dies',
 
 test('a journal line of 8 MiB is cut to 1 MiB, and the next line is read', async () => {
   writeFileSync(file, `first\n${'x'.repeat(8 * MEBIBYTE)}\nlast\n`)
-  const lines = (await Array.fromAsync(rawLines(file, () => {}))).flat()
+  const lines = (await Array.fromAsync(readRawLines(file, () => {}))).flat()
   expect(lines.map(({ length }) => length)).toEqual(['first'.length, MEBIBYTE, 'last'.length])
 })
 

@@ -24,11 +24,11 @@ import { NtfyEmulator } from '../../src/lab/servers/channels/ntfy.ts'
 import { PushoverEmulator } from '../../src/lab/servers/channels/pushover.ts'
 import { parseHtml } from '../../src/lab/servers/channels/telegram-html.ts'
 import {
-  alertsInMemory,
   delivery,
   eventForIncident,
   incident,
   notification,
+  openInMemoryAlertStore,
   transactOrThrow,
 } from '../../src/store/alerts/samples.ts'
 import { parseMail } from '../peers/mail.ts'
@@ -63,7 +63,7 @@ function expectSplit<Post>(posts: readonly Post[], max: number, sizeOf: (post: P
 }
 
 test('a full message is split for Telegram', () => {
-  const posts = [...telegram.partsFrom(0, LONG, false)].map(({ body }) => parseHtml(body.text))
+  const posts = [...telegram.splitIntoTelegramPosts(0, LONG, false)].map(({ body }) => parseHtml(body.text))
   const texts = posts.map((parsed) => (parsed.ok ? parsed.text : ''))
   expectSplit(texts, 4_096, ({ length }) => length)
 })
@@ -78,7 +78,9 @@ test('a full message is split for Discord', () => {
 
 test('a full message is split for Slack', () => {
   for (const message of [LONG, SHORT]) {
-    const posts = [...slack.partsFrom(0, { message, plain: false, mention: [] })].map(({ body }) => body.blocks ?? [])
+    const posts = [...slack.splitIntoSlackPosts(0, { message, plain: false, mention: [] })].map(
+      ({ body }) => body.blocks ?? [],
+    )
     expectSplit(posts, 15, (blocks) => tokensIn(blocks).length)
     expectSplit(posts, 9_000, (blocks) =>
       sum(blocks.map((each) => (each.type === 'section' ? each.text.text.length : 0))),
@@ -117,7 +119,7 @@ test('a mail that is too large for the server arrives as 64 KiB of plain text', 
   onTestFinished(() => server.stop())
   const where = { host: '127.0.0.1', port: server.port, security: 'none', timeout } as const
   const notifier = await emailDriver.create('mail', { ...where, from: 'watchdog@example.org', to: ['ops@example.org'] })
-  expect(await notifier.send(RICH, neverAborted)).toMatchObject({ code: 'too-large', advice: 'plain' })
+  expect(await notifier.send(RICH, neverAborted)).toMatchObject({ code: 'too-large', retryAdvice: 'plain' })
   expect(await notifier.send(PLAIN, neverAborted)).toMatchObject({ ok: true })
   const { parts } = parseMail(server.mails.at(-1)?.raw ?? '')
   expect(parts.map(({ text }) => Math.round(Buffer.byteLength(text) / 1024))).toEqual([64])
@@ -131,10 +133,10 @@ test('alerts that are too large for an Alertmanager all arrive with short texts'
       last = text
       return { status: text.length > 50_000 ? 413 : 200, body: '' }
     },
-    rateLimited: () => ({ status: 429, body: '' }),
+    rateLimitReply: () => ({ status: 429, body: '' }),
   })
   const notifier = await alertmanagerDriver.create('am', { servers: [url], timeout, firingFor: 3_600_000 })
-  expect(await notifier.send(RICH, neverAborted)).toMatchObject({ code: 'too-large', advice: 'plain' })
+  expect(await notifier.send(RICH, neverAborted)).toMatchObject({ code: 'too-large', retryAdvice: 'plain' })
   expect(await notifier.send(PLAIN, neverAborted)).toMatchObject({ ok: true })
   expect(tokensIn(last)).toEqual(TOKENS)
 })
@@ -157,7 +159,7 @@ test('a command gets 32 KiB of text in its environment, and everything on standa
 })
 
 test('a replay takes 10,000 dead letters and says so, and the next takes the rest', () => {
-  const { alerts: store } = alertsInMemory()
+  const { alerts: store } = openInMemoryAlertStore()
   transactOrThrow(store, (rows) => {
     const about = rows.insertIncident(incident('down')).id
     for (let count = 0; count < 10_001; count += 1) {

@@ -15,13 +15,13 @@ export const ROWS: Readonly<Record<string, Row>> = {
     ],
   },
   'keys and values in the file': {
-    constants: ['src/config/yaml/plain.ts MAX_VALUES'],
+    constants: ['src/config/yaml/plain-data.ts MAX_VALUES'],
     tests: [
       'src/config/yaml/document.test.ts > readDocument limits the expansion of nested aliases and repeated merges',
     ],
   },
   'nesting of lists and maps': {
-    constants: ['src/config/yaml/plain.ts MAX_DEPTH'],
+    constants: ['src/config/yaml/plain-data.ts MAX_DEPTH'],
     tests: [
       'src/config/yaml/document.test.ts > readDocument names the limit that a file exceeds, and the position',
       'test/e2e/too-much.test.ts > huge invalid files are rejected on SIGHUP while probe rounds continue',
@@ -34,7 +34,7 @@ export const ROWS: Readonly<Record<string, Row>> = {
     ],
   },
   'time and memory for a reload (`SIGHUP`, `reload`)': {
-    constants: ['src/app/configuration/read-in-child.ts MAX_READ_MS'],
+    constants: ['src/app/configuration/read-in-child.ts READ_TIMEOUT_MS'],
     tests: [
       'test/limits/files.test.ts > a reload that is still reading after 5 min is refused',
       'test/limits/files.test.ts > a reload reads with a heap of 1 GiB, and is refused if that process dies',
@@ -65,7 +65,7 @@ export const ROWS: Readonly<Record<string, Row>> = {
     ],
   },
   'wait during a stop for messages being sent': {
-    constants: ['src/engine/alerting/delivery/workers.ts STOP_TIMEOUT_MS'],
+    constants: ['src/engine/alerting/delivery/worker-pool.ts STOP_TIMEOUT_MS'],
     tests: [
       'src/engine/alerting/delivery/stopping.test.ts > stopping waits only a few seconds for an unresponsive service and logs its name',
       'src/engine/alerting/delivery/stopping.test.ts > stopping abandons a message after the timeout, and the next process sends it',
@@ -119,12 +119,12 @@ export const ROWS: Readonly<Record<string, Row>> = {
   },
   'share of time spent on scrapes of a large site': {
     tests: [
-      'src/http/metrics/spared.test.ts > a slow render is shared between requests, and a fast one is repeated for each',
+      'src/http/metrics/render-cache.test.ts > a slow render is shared between requests, and a fast one is repeated for each',
       'test/limits/http.test.ts > a cached scrape is never served after 5 s, however long it took',
     ],
   },
   'body of a hook call': {
-    constants: ['src/app/alerting/hook-gate.ts DEFAULT_MAX_BODY_BYTES'],
+    constants: ['src/app/alerting/webhook-auth.ts DEFAULT_MAX_BODY_BYTES'],
     tests: [
       'src/http/hooks/too-large.test.ts > an oversized Alertmanager payload is accepted in part, and a notice names the sender and the setting to change',
       'src/http/hooks/too-large.test.ts > an oversized Proxmox notification loses the end of its log but keeps its severity',
@@ -136,13 +136,16 @@ export const ROWS: Readonly<Record<string, Row>> = {
     tests: ['test/limits/http.test.ts > a body nested 33 deep gets 400, and its text becomes an alert'],
   },
   'labels of an alert': {
-    constants: ['src/http/hooks/converted.ts LABEL_LIMITS.max', 'src/http/hooks/converted.ts LABEL_LIMITS.valueLength'],
+    constants: [
+      'src/http/hooks/conversion.ts LABEL_LIMITS.max',
+      'src/http/hooks/conversion.ts LABEL_LIMITS.maxValueLength',
+    ],
     tests: ['src/http/hooks/alertmanager.test.ts > long labels are truncated with a note, without merging two alerts'],
   },
   'annotations of an alert': {
     constants: [
-      'src/http/hooks/converted.ts ANNOTATION_LIMITS.max',
-      'src/http/hooks/converted.ts ANNOTATION_LIMITS.valueLength',
+      'src/http/hooks/conversion.ts ANNOTATION_LIMITS.max',
+      'src/http/hooks/conversion.ts ANNOTATION_LIMITS.maxValueLength',
     ],
     tests: [
       'src/http/hooks/alertmanager.test.ts > long labels are truncated with a note, without merging two alerts',
@@ -150,7 +153,7 @@ export const ROWS: Readonly<Record<string, Row>> = {
     ],
   },
   'unknown fields of an alert': {
-    constants: ['src/http/hooks/converted.ts MAX_EXTRA_LENGTH'],
+    constants: ['src/http/hooks/conversion.ts MAX_EXTRA_LENGTH'],
     tests: [
       'test/limits/http.test.ts > unknown fields that are too long are replaced by a note, and the alert is kept',
     ],
@@ -168,14 +171,14 @@ export const ROWS: Readonly<Record<string, Row>> = {
     ],
   },
   'hook calls waiting for the disk': {
-    constants: ['src/store/alerts/inbox.ts MAX_WAITING_ROWS'],
+    constants: ['src/store/alerts/inbox.ts MAX_PENDING_ROWS'],
     tests: [
       'src/store/alerts/alert-store.test.ts > calls beyond the queue limit are refused at once, and the others are written',
       'src/http/hooks/serve-hooks.test.ts > an alert hook reports a failed write, and says when to retry',
     ],
   },
   'matchers of a silence': {
-    constants: ['src/engine/alerting/orders.ts MAX_MATCHERS'],
+    constants: ['src/engine/alerting/operator-commands.ts MAX_MATCHERS'],
     tests: ['src/engine/alerting/intake/muting.test.ts > a silence with too many matchers is refused'],
   },
   'stored alerts': {
@@ -186,7 +189,7 @@ export const ROWS: Readonly<Record<string, Row>> = {
     ],
   },
   'dead letters in one replay': {
-    constants: ['src/engine/alerting/orders.ts MAX_DEAD_LETTERS_PER_REPLAY'],
+    constants: ['src/engine/alerting/operator-commands.ts MAX_DEAD_LETTERS_PER_REPLAY'],
     tests: [
       'test/limits/messages.test.ts > a replay takes 10,000 dead letters and says so, and the next takes the rest',
     ],
@@ -204,9 +207,12 @@ export const ROWS: Readonly<Record<string, Row>> = {
     ],
   },
   'length of a password and a user name': {
-    constants: ['src/app/access/manage.ts MIN_PASSWORD_LENGTH', 'src/app/access/manage.ts MAX_PASSWORD_LENGTH'],
+    constants: [
+      'src/app/access/manage-accounts.ts MIN_PASSWORD_LENGTH',
+      'src/app/access/manage-accounts.ts MAX_PASSWORD_LENGTH',
+    ],
     tests: [
-      'src/app/access/manage.test.ts > names and passwords are accepted up to their limits, and nothing is overwritten',
+      'src/app/access/manage-accounts.test.ts > names and passwords are accepted up to their limits, and nothing is overwritten',
     ],
   },
   'age of a session': {
@@ -246,7 +252,7 @@ export const ROWS: Readonly<Record<string, Row>> = {
     ],
   },
   'availability, response times and watts of a host': {
-    constants: ['src/engine/host-archive.ts ARCHIVE_MS'],
+    constants: ['src/engine/host-archive.ts ARCHIVE_RETENTION_MS'],
     tests: ['src/http/page/hosts.test.ts > a host keeps 30 days of history'],
   },
   'rounds in the graphs of a host': {
@@ -278,7 +284,7 @@ export const ROWS: Readonly<Record<string, Row>> = {
     ],
   },
   'time for a check of images': {
-    constants: ['src/app/images/run-check.ts MAX_CHECK_MS'],
+    constants: ['src/app/images/run-check.ts IMAGE_CHECK_TIMEOUT_MS'],
     tests: ['src/app/images/image-service.test.ts > an image check that takes too long is aborted and reported'],
   },
   'alerts in one message': {
@@ -309,7 +315,7 @@ export const ROWS: Readonly<Record<string, Row>> = {
   },
   Slack: {
     constants: [
-      'src/drivers/channels/slack/layout.ts MAX_ALERTS',
+      'src/drivers/channels/slack/layout.ts MAX_ALERTS_PER_POST',
       'src/drivers/channels/slack/layout.ts MAX_TOTAL_BLOCK_LENGTH',
     ],
     tests: ['test/limits/messages.test.ts > a full message is split for Slack'],
@@ -319,7 +325,7 @@ export const ROWS: Readonly<Record<string, Row>> = {
     tests: ['test/limits/messages.test.ts > a full message is split for ntfy'],
   },
   Pushover: {
-    constants: ['src/drivers/channels/pushover/notifier.ts LIMITS.maxText'],
+    constants: ['src/drivers/channels/pushover/notifier.ts TEXT_LIMITS.maxText'],
     tests: ['test/limits/messages.test.ts > a full message is split for Pushover'],
   },
   Gotify: {
@@ -368,25 +374,25 @@ export const ROWS: Readonly<Record<string, Row>> = {
     ],
   },
   'stored reboots per node': {
-    constants: ['src/store/tails/limits.ts LIMITS.reboots'],
+    constants: ['src/store/tails/limits.ts TAIL_LIMITS.reboots'],
     tests: [
       'src/store/tails/journal-tails.test.ts > journal tails are limited in lines, characters, boots, kernel lines and reboots',
     ],
   },
   'stored journals per node': {
-    constants: ['src/store/tails/limits.ts LIMITS.boots', 'src/store/tails/limits.ts LIMITS.lines'],
+    constants: ['src/store/tails/limits.ts TAIL_LIMITS.boots', 'src/store/tails/limits.ts TAIL_LIMITS.lines'],
     tests: [
       'src/store/tails/journal-tails.test.ts > journal tails are limited in lines, characters, boots, kernel lines and reboots',
     ],
   },
   'stored netconsole lines per host': {
-    constants: ['src/store/tails/limits.ts LIMITS.kernelLines'],
+    constants: ['src/store/tails/limits.ts TAIL_LIMITS.kernelLines'],
     tests: [
       'src/store/tails/journal-tails.test.ts > journal tails are limited in lines, characters, boots, kernel lines and reboots',
     ],
   },
   'netconsole lines per host and second': {
-    constants: ['src/clients/netconsole/host-lines.ts MAX_LINES_PER_SECOND'],
+    constants: ['src/clients/netconsole/line-buffer.ts MAX_LINES_PER_SECOND'],
     tests: ['src/clients/netconsole/sink.test.ts > the line buffer drops lines above the rate limit'],
   },
   'entries of a list in the configuration, such as hosts': {
@@ -434,7 +440,7 @@ export const ROWS: Readonly<Record<string, Row>> = {
     tests: ['src/drivers/probes/icmp.test.ts > ping is not used as a fallback for many targets'],
   },
   'a response from Proxmox': {
-    constants: ['src/clients/proxmox/api/endpoint.ts MAX_BYTES'],
+    constants: ['src/clients/proxmox/api/endpoint.ts MAX_RESPONSE_BYTES'],
     tests: [
       'src/clients/proxmox/api/endpoint.test.ts > a response larger than 8 MiB fails with an error that names the limit',
       'src/core/checks/cluster/api-access.test.ts > a response that was too large raises PveApiUnreadable',
@@ -473,7 +479,7 @@ export const ROWS: Readonly<Record<string, Row>> = {
     ],
   },
   'rolling updates in the history': {
-    constants: ['src/core/updates/steps/finish.ts MAX_KEPT_RUNS'],
+    constants: ['src/core/updates/steps/finish.ts MAX_STORED_RUNS'],
     tests: ['test/limits/update-history.test.ts > the last 20 rolling updates are kept'],
   },
   'lines read from a task log': {
@@ -489,7 +495,7 @@ export const ROWS: Readonly<Record<string, Row>> = {
     ],
   },
   'Guest configurations that one `what-if` or `audit` reads again': {
-    constants: ['src/app/proxmox/failover-facts.ts MAX_REREAD_GUESTS'],
+    constants: ['src/app/proxmox/failover-facts.ts MAX_REFRESHED_GUESTS'],
     tests: [
       'test/sim/what-if/stories.test.ts > a request reads 50 guests again, beginning with those that have a problem',
     ],

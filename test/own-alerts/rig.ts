@@ -1,7 +1,7 @@
 import type { AlertNote, AlertUpdate } from '../../src/core/alert-catalog/types.ts'
-import { updateBuiltInAlerts } from '../../src/core/alerts/own/announce.ts'
+import { updateBuiltInAlerts } from '../../src/core/alerts/own/update-alerts.ts'
 import type { EventCode } from '../../src/core/codes.ts'
-import { apply, snapshotOf } from '../../src/core/state/apply.ts'
+import { applyChanges, toDurableSnapshot } from '../../src/core/state/apply.ts'
 import { Draft } from '../../src/core/state/draft.ts'
 import type { OutletProgress, PowerOperation, PowerRequest } from '../../src/core/state/features/power.ts'
 import { initialState } from '../../src/core/state/initial.ts'
@@ -15,7 +15,7 @@ import type {
   ProbeRoundState,
   State,
 } from '../../src/core/state/types.ts'
-import type { At } from '../../src/core/time.ts'
+import type { Instant } from '../../src/core/time.ts'
 import { BOOT, NOON } from '../faces/clock.ts'
 import { healthySiteState } from '../faces/situation.ts'
 
@@ -24,7 +24,7 @@ const WAKE: Input = { kind: 'wake' }
 /** Holds a state that a test changes directly, and returns the alerts that each change causes. */
 export class Rig {
   state: State
-  now: At = NOON
+  now: Instant = NOON
   /** The delay in milliseconds after which the last decision asked to be woken. */
   wakeInMs: number | undefined
 
@@ -42,8 +42,8 @@ export class Rig {
     const draft = new Draft(this.state, this.now)
     work(draft)
     updateBuiltInAlerts(draft, this.state, input)
-    const { changes, incoming, events, wakeAt } = draft.decision()
-    this.state = apply(this.state, changes)
+    const { changes, incoming, events, wakeAt } = draft.toDecision()
+    this.state = applyChanges(this.state, changes)
     this.wakeInMs = wakeAt === undefined ? undefined : wakeAt.monoMs - this.now.monoMs
     return new Announced(incoming.filter(isUpdate), incoming.filter(isNote), incoming, events)
   }
@@ -55,7 +55,7 @@ export class Rig {
   }
 
   record(name: string, part: Partial<HostRecord>): Announced {
-    return this.change((draft) => draft.putRecord(name, part))
+    return this.change((draft) => draft.updateHostRecord(name, part))
   }
 
   device(part: Partial<LiveDeviceState>): Announced {
@@ -65,7 +65,7 @@ export class Rig {
   }
 
   round(part: Partial<ProbeRoundState>): Announced {
-    return this.change((draft) => draft.putRound(part))
+    return this.change((draft) => draft.updateProbeRound(part))
   }
 
   report(code: EventCode, sentence: string, about: Partial<Event> = {}): Announced {
@@ -85,7 +85,7 @@ export class Rig {
   restart(downMs = 1_000, bootId = BOOT): Announced {
     const wallMs = this.now.wallMs + downMs
     this.now = { wallMs, bootId, monoMs: bootId === this.now.bootId ? this.now.monoMs + downMs : 60_000 }
-    this.state = initialState(snapshotOf(this.state), this.state.policy, this.now)
+    this.state = initialState(toDurableSnapshot(this.state), this.state.policy, this.now)
     return this.change(undefined, { kind: 'started', breadcrumbs: [] })
   }
 }
@@ -124,7 +124,7 @@ export class Announced {
 }
 
 export function operationOf(
-  now: At,
+  now: Instant,
   part: Partial<PowerOperation>,
   legs: readonly Partial<OutletProgress>[] = [{}],
 ): PowerOperation {
@@ -147,7 +147,7 @@ export function operationOf(
   }
 }
 
-export function requestOf(now: At, part: Partial<PowerRequest>): PowerRequest {
+export function requestOf(now: Instant, part: Partial<PowerRequest>): PowerRequest {
   return {
     id: 'claim-1',
     revision: 1,

@@ -5,7 +5,7 @@ import { tmpdir } from 'node:os'
 import { basename, join } from 'node:path'
 import { fileURLToPath } from 'node:url'
 import { afterAll, beforeEach, describe, expect, test } from 'vitest'
-import { roleCommands } from '../../src/core/audit/access/role-commands.ts'
+import { buildRoleCommands } from '../../src/core/audit/access/role-commands.ts'
 import { missingPeers, peer } from '../peers/find-peer.ts'
 
 const here = fileURLToPath(new URL('.', import.meta.url))
@@ -65,7 +65,7 @@ beforeEach(() => {
     'role-commands-after': rolesOf('views', 'journals'),
   })
 })
-const rolesOf = (...features) => roleCommands({ features, user: 'watchdog@pve', token: 'watchdog', major: 9 })
+const rolesOf = (...features) => buildRoleCommands({ features, user: 'watchdog@pve', token: 'watchdog', major: 9 })
 const read = (name) => readFileSync(join(node, name), 'utf8')
 function have(files) {
   for (const [name, lines] of Object.entries(files))

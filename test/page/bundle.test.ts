@@ -6,7 +6,7 @@ import { expect, test } from 'vitest'
 import { bundlePage } from '../../scripts/page/bundle.ts'
 import { openSite } from '../e2e/site/lab-site.ts'
 
-const { files, chunks, firstScripts } = await bundlePage(1)
+const { files, chunks, initialScripts: firstScripts } = await bundlePage(1)
 
 function packagesIn(some: typeof chunks): string[] {
   const names = some.flatMap(({ moduleIds }) =>

@@ -2,10 +2,10 @@ import { mkdtempSync, rmSync, writeFileSync } from 'node:fs'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { parse, stringify } from 'yaml'
-import { addUser } from '../../src/app/access/manage.ts'
+import { addUser } from '../../src/app/access/manage-accounts.ts'
 import { loadConfiguration } from '../../src/app/configuration/load.ts'
 import { LabChannel } from '../../src/app/lab/lab-channel.ts'
-import { labConfiguration } from '../../src/app/lab/lab-configuration.ts'
+import { renderLabConfiguration } from '../../src/app/lab/lab-configuration.ts'
 import { type LabPaths, labPaths } from '../../src/app/lab/lab-directory.ts'
 import { createLog } from '../../src/app/log.ts'
 import { type StartedDaemon, startDaemon } from '../../src/app/start.ts'
@@ -13,7 +13,7 @@ import { PacedClock } from '../../src/app/system-clock.ts'
 import type { EventCode } from '../../src/core/codes.ts'
 import type { Event } from '../../src/core/state/types.ts'
 import { LAB_API_TOKEN, LAB_CREDENTIALS, LAB_UPSD_USER, type Lab, startLab } from '../../src/lab/servers/index.ts'
-import { claimNetwork, FREE_PORTS } from '../../src/lab/testing/network.ts'
+import { FREE_PORTS, reserveSubnet } from '../../src/lab/testing/network.ts'
 import { homeLabWithUps, type WorldSpec } from '../../src/lab/world/index.ts'
 import { paceFor } from '../e2e/site/slowness.ts'
 import { until } from '../e2e/site/until.ts'
@@ -56,7 +56,7 @@ export class PageSite {
     this.channel = channel
     this.url = `http://${address}:${PORT}/`
     this.configuration = {
-      ...parse(labConfiguration(lab, paths, PORT, clock.pace)),
+      ...parse(renderLabConfiguration(lab, paths, PORT, clock.pace)),
       http: { listen: address, port: PORT, url: this.url },
       hooks: { token: this.secret('hook-token', HOOK_TOKEN) },
     }
@@ -64,7 +64,7 @@ export class PageSite {
 
   /** Starts the site, and resolves when every host is up. */
   static async open({ pace = 15, spec = homeLabWithUps(), configure }: SiteOptions = {}): Promise<PageSite> {
-    const network = await claimNetwork()
+    const network = await reserveSubnet()
     const clock = new PacedClock(Math.ceil(await paceFor(pace)))
     const proxmox = { wallStartMs: () => clock.now().wallMs, wallScale: 1 }
     const lab = await startLab({ spec, timeScale: clock.pace, network, ports: FREE_PORTS, proxmox })

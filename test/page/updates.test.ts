@@ -1,5 +1,5 @@
 import { expect, test } from 'vitest'
-import { addUser } from '../../src/app/access/manage.ts'
+import { addUser } from '../../src/app/access/manage-accounts.ts'
 import { startTestServer } from '../faces/serving.ts'
 import { UpdatingDaemon } from '../faces/updating-daemon.ts'
 import { missingPeers } from '../peers/find-peer.ts'

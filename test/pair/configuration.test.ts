@@ -1,11 +1,11 @@
 import { expect, test } from 'vitest'
 import { loadConfiguration } from '../../src/app/configuration/load.ts'
-import { configurationDigests } from '../../src/app/pair/digest.ts'
-import { risks } from '../../src/config/risks/risks.ts'
+import { computeConfigDigests } from '../../src/app/pair/digest.ts'
+import { findConfigurationRisks } from '../../src/config/risks/risks.ts'
 import { decide } from '../../src/core/decide.ts'
 import { describeInstanceMismatch } from '../../src/core/pair/members.ts'
 import { EMPTY_SNAPSHOT, initialState } from '../../src/core/state/initial.ts'
-import { later } from '../../src/core/time.ts'
+import { addMs } from '../../src/core/time.ts'
 import { POLICY } from '../../src/engine/testing/fakes.ts'
 
 const SITE = `
@@ -34,7 +34,7 @@ test.each([
 
 test('an etcd that anybody can write to is a risk, and so is one that the power failure plan shuts down', () => {
   const codes = (...given: Parameters<typeof load>) =>
-    risks(load(...given))
+    findConfigurationRisks(load(...given))
       .map(({ code }) => code)
       .filter((code) => code.includes('etcd'))
   const known = `${SECURE}, login: { username: me, password: { env: ETCD } }`
@@ -44,7 +44,7 @@ test('an etcd that anybody can write to is a risk, and so is one that the power 
 
 test('differences between configurations are reported, except for machine-specific settings', () => {
   const member = (name: string, site: string) => {
-    const settings = configurationDigests(load(`${SECURE}, name: ${name}`, site))
+    const settings = computeConfigDigests(load(`${SECURE}, name: ${name}`, site))
     return { name, version: '1', observer: false, intervalMs: 1, problems: [], settings }
   }
   const against = (site: string, name = 'wd2') => describeInstanceMismatch(member('wd1', SITE), [member(name, site)])
@@ -65,7 +65,7 @@ test('the alert about etcd ends once the watchdog runs without `pair`', () => {
   ] as const
   let state = initialState(EMPTY_SNAPSHOT, POLICY, start)
   const states = inputs.map((input, minute) => {
-    state = decide(state, input, later(start, minute * 60_000)).state
+    state = decide(state, input, addMs(start, minute * 60_000)).state
     return state.alerts['WatchdogEtcdUnavailable/wd1']?.state
   })
   expect(states).toEqual(['pending', 'firing', 'firing', 'quiet'])

@@ -1,9 +1,9 @@
 import { expect, onTestFinished, test, vi } from 'vitest'
 import { ImageService } from '../../src/app/images/image-service.ts'
-import { refusalsFor } from '../../src/core/guards/evaluate.ts'
+import { listPowerCutHolds } from '../../src/core/guards/evaluate.ts'
 import { decideWithMultipleInstances } from '../../src/core/pair/decide.ts'
-import { decodeRow, encodeRow } from '../../src/core/pair/pair-time.ts'
-import { activeUpdateRun } from '../../src/core/queries/live-update.ts'
+import { decodeRow, encodeRow } from '../../src/core/pair/shared-clock.ts'
+import { activeUpdateRun } from '../../src/core/queries/active-update.ts'
 import type { SharedVerdicts } from '../../src/core/state/features/pair.ts'
 import type { UpdateRun } from '../../src/core/state/features/updates.ts'
 import { EMPTY_SNAPSHOT, initialState } from '../../src/core/state/initial.ts'
@@ -12,7 +12,7 @@ import { stepUpdates } from '../../src/core/updates/step.ts'
 import { upgradeUnitName } from '../../src/core/updates/steps/upgrade.ts'
 import { DeviceQueues } from '../../src/engine/device-queues.ts'
 import { Engine } from '../../src/engine/engine.ts'
-import { AlertBench } from '../../src/engine/testing/alert-bench.ts'
+import { AlertHarness } from '../../src/engine/testing/alert-harness.ts'
 import { alertUpdate } from '../../src/engine/testing/alert-samples.ts'
 import { MemoryAlertStore } from '../../src/engine/testing/alert-store.ts'
 import { FakeBreadcrumbs, FakeJournal, FakeProber, POLICY } from '../../src/engine/testing/fakes.ts'
@@ -62,7 +62,7 @@ test.each([
     },
   })
   for (const permit of [NO_LONGER_LEADER, { ok: true } as const]) {
-    engine.feed({ kind: 'wake' })
+    engine.dispatch({ kind: 'wake' })
     await clock.settle()
     expect(run).not.toHaveBeenCalled()
     asking.shift()?.(permit)
@@ -88,14 +88,20 @@ test.each([
   ['a single instance performs', undefined, true],
 ])('%s the inspection of a host that is being updated', async (_, gate, looks) => {
   const clock = new ManualClock()
-  const [state, feed, none] = [updating(), vi.fn(), () => []]
-  const unused = { order: vi.fn(), hostOf: vi.fn(), minuteOfWeek: () => 0, blockingAlerts: none, ownAddresses: none }
+  const [state, dispatch, none] = [updating(), vi.fn(), () => []]
+  const unused = {
+    order: vi.fn(),
+    findHostName: vi.fn(),
+    minuteOfWeek: () => 0,
+    blockingAlerts: none,
+    ownAddresses: none,
+  }
   const loop = new UpdateLoop({
     ...unused,
     isPatching: () => false,
     clock,
     gate,
-    feed,
+    dispatch,
     state: () => state,
     watches: none,
     updaters: none,
@@ -103,7 +109,7 @@ test.each([
   loop.start()
   await clock.pass(10_000)
   await loop.close()
-  expect(feed.mock.calls.some(([{ kind }]) => kind === 'update-observation')).toBe(looks)
+  expect(dispatch.mock.calls.some(([{ kind }]) => kind === 'update-observation')).toBe(looks)
 })
 
 test('a follower refuses an order about updates, and changes nothing', () => {
@@ -131,7 +137,7 @@ test('a successor with another clock follows the upgrade that runs, under the sa
 test('a follower checks no images', async () => {
   const clock = new ManualClock()
   const sleep = vi.spyOn(clock, 'sleep')
-  const service = new ImageService({ clock, store: new MemoryAlertStore(), feed: vi.fn(), gate: FOLLOWER })
+  const service = new ImageService({ clock, store: new MemoryAlertStore(), dispatch: vi.fn(), gate: FOLLOWER })
   onTestFinished(() => service.use(undefined))
   await service.use({ paths: [], repositories: [], registries: [], ignore: [], everyMs: 86_400_000 })
   await expect.poll(() => sleep).toHaveBeenCalled()
@@ -140,7 +146,7 @@ test('a follower checks no images', async () => {
 
 test('a former leader sends no reminders until it leads again', async () => {
   let leads = false
-  const bench = await new AlertBench({ reminds: () => leads, policy: { remindEveryMs: 3_600_000 } }).start()
+  const bench = await new AlertHarness({ shouldRemind: () => leads, policy: { remindEveryMs: 3_600_000 } }).start()
   await bench.take(alertUpdate('HostDown', { startsMs: bench.wallMs }))
   await bench.pass(5_400_000)
   leads = true
@@ -172,7 +178,7 @@ test.each([
       { kind: 'pair', pair },
       now,
     )
-    const codes = POLICY.hosts.flatMap((host) => refusalsFor(state, host, purpose, now)).map(({ code }) => code)
+    const codes = POLICY.hosts.flatMap((host) => listPowerCutHolds(state, host, purpose, now)).map(({ code }) => code)
     expect(codes.filter((code) => code === 'alone' || code === 'seen-elsewhere')).toEqual(guards)
   },
 )

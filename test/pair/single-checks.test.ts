@@ -1,14 +1,14 @@
 import { expect, test } from 'vitest'
-import { decideOwnBreadcrumb } from '../../src/core/pair/debts.ts'
+import { decideBreadcrumbAction } from '../../src/core/pair/breadcrumbs.ts'
 import { decideWithMultipleInstances } from '../../src/core/pair/decide.ts'
-import { findHealthierMember, sharedVerdictsOf } from '../../src/core/pair/members.ts'
-import { localInstant, updateTimeAnchor } from '../../src/core/pair/pair-time.ts'
+import { buildSharedVerdicts, findHealthierMember } from '../../src/core/pair/members.ts'
 import type { HeadRecord, Member } from '../../src/core/pair/records.ts'
+import { toLocalInstant, updateClockMapping } from '../../src/core/pair/shared-clock.ts'
 import { Draft } from '../../src/core/state/draft.ts'
 import { outletKey, type PowerOperation } from '../../src/core/state/features/power.ts'
-import { roundOf } from '../../src/core/state/initial.ts'
+import { getRoundState } from '../../src/core/state/initial.ts'
 import type { PairInput, State } from '../../src/core/state/types.ts'
-import { later } from '../../src/core/time.ts'
+import { addMs } from '../../src/core/time.ts'
 import { NOON } from '../faces/clock.ts'
 import { healthySiteState, hostNow, powerCyclingState } from '../faces/situation.ts'
 
@@ -16,25 +16,25 @@ const CYCLE = Object.values(powerCyclingState().operations)[0]!
 const OUTLET = CYCLE.outlets[0]!.ref
 const HOUR_MS = 3_600_000
 
-function judged(state: State, isInformed = true) {
+function judged(state: State, hasLeaderState = true) {
   const debt = {
     ...OUTLET,
     operation: CYCLE.id,
     target: 'pve2',
     reason: '',
-    offAt: later(NOON, -HOUR_MS),
+    offAt: addMs(NOON, -HOUR_MS),
     holdMs: 1000,
   }
-  return decideOwnBreadcrumb(state, debt, { isInformed, mayBeLate: false }, NOON)
+  return decideBreadcrumbAction(state, debt, { hasLeaderState, offMayBeInFlight: false }, NOON)
 }
 
 const during = (changes: Partial<PowerOperation>) => ({
   ...powerCyclingState(),
-  operations: { [CYCLE.id]: { ...CYCLE, mustBeOnBy: later(NOON, -1), ...changes } },
+  operations: { [CYCLE.id]: { ...CYCLE, mustBeOnBy: addMs(NOON, -1), ...changes } },
 })
 
 test('a former leader leaves the ON to a known leader until it is overdue', () => {
-  const inTime = during({ mustBeOnBy: later(NOON, 1000) })
+  const inTime = during({ mustBeOnBy: addMs(NOON, 1000) })
   expect([judged(inTime), judged(during({})), judged(inTime, false)]).toEqual(['wait', 'pay', 'pay'])
 })
 
@@ -47,7 +47,7 @@ test('a former leader does not turn on an outlet that a person turned off, unles
   Object.assign(state.outlets, { [outletKey(OUTLET)]: { manuallyOffSince: NOON } })
   expect(judged(state)).toBe('forget')
   const draft = new Draft(state, NOON)
-  draft.putMeta({ forcedDryRun: 'etcd was restored.' })
+  draft.updateMeta({ forcedDryRun: 'etcd was restored.' })
   expect(judged(draft.state)).toBe('pay')
 })
 
@@ -64,7 +64,7 @@ test('an instance that was suspended drops its verdicts, whether etcd or its own
   const isDown = (state: State) => state.hostsNow.pve2?.verdict === 'down'
   const state = healthySiteState({ hostsNow: { pve2: hostNow('pve2', 'down', 8) } })
   const fresh = [decided(state, {}), decided(state, TAKEOVER)]
-  const stale = [decided(state, { stoodStill: true }), decided(state, TAKEOVER, later(NOON, HOUR_MS))]
+  const stale = [decided(state, { wasStalled: true }), decided(state, TAKEOVER, addMs(NOON, HOUR_MS))]
   expect([...fresh, ...stale].map(isDown)).toEqual([true, true, false, false])
 })
 
@@ -84,7 +84,7 @@ test('a follower writes none of the rows that a single instance writes at its st
 
 test('a witness reports nothing from an old round, and reports a host alive after one reply from its kernel', () => {
   const state = healthySiteState({ hostsNow: { pve2: { ...hostNow('pve2', 'down', 8), wedgedRounds: 1 } } })
-  const after = (ms: number) => sharedVerdictsOf(state, later(roundOf(state).at, ms), () => ({ loss: 0 }))
+  const after = (ms: number) => buildSharedVerdicts(state, addMs(getRoundState(state).at, ms), () => ({ loss: 0 }))
   expect(after(2 * state.policy.intervalMs)).toEqual({ pve2: { verdict: 'wedged', loss: 0 } })
   expect(after(2 * state.policy.intervalMs + 1)).toEqual({})
 })
@@ -100,7 +100,7 @@ const HEAD = { pairMs: HOUR_MS, wallMs: NOW.wallMs } as HeadRecord
 
 test('an instant counts as from an earlier boot if it precedes this boot or is an estimate', () => {
   const bootOf = (agoMs: number, isGuess: boolean) =>
-    localInstant(HOUR_MS - agoMs, { pairMs: HOUR_MS, at: NOW, isGuess }, NOW).bootId
+    toLocalInstant(HOUR_MS - agoMs, { pairMs: HOUR_MS, at: NOW, isGuess }, NOW).bootId
   expect([bootOf(1000, false), bootOf(1000, true), bootOf(61_000, false)]).toEqual([
     'this',
     'before-this-boot',
@@ -111,15 +111,15 @@ test('an instant counts as from an earlier boot if it precedes this boot or is a
 test('pair time that has run ahead of the leader is set back, so that no hold is cut short', () => {
   const ahead = { pairMs: HOUR_MS + 30_000, at: NOW, isGuess: false }
   expect([
-    updateTimeAnchor(ahead, HEAD, NOW, 30_000).pairMs,
-    updateTimeAnchor(ahead, HEAD, NOW, 29_000).pairMs,
+    updateClockMapping(ahead, HEAD, NOW, 30_000).pairMs,
+    updateClockMapping(ahead, HEAD, NOW, 29_000).pairMs,
   ]).toEqual([ahead.pairMs, HOUR_MS])
 })
 
 test('pair time from an earlier boot is an estimate until a leader has been seen', () => {
   const known = { pairMs: HOUR_MS, at: { ...NOW, bootId: 'earlier' }, isGuess: false }
   expect([
-    updateTimeAnchor(known, HEAD, NOW, undefined).isGuess,
-    updateTimeAnchor(known, HEAD, NOW, 0).isGuess,
+    updateClockMapping(known, HEAD, NOW, undefined).isGuess,
+    updateClockMapping(known, HEAD, NOW, 0).isGuess,
   ]).toEqual([true, false])
 })

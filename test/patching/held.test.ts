@@ -1,5 +1,5 @@
 import { expect, test } from 'vitest'
-import { holdsOn } from '../../src/core/actions/holds.ts'
+import { listActiveHolds } from '../../src/core/actions/holds.ts'
 import { decide } from '../../src/core/decide.ts'
 import type { PowerRequest } from '../../src/core/state/features/power.ts'
 import type { State } from '../../src/core/state/types.ts'
@@ -7,7 +7,7 @@ import { NOON } from '../faces/clock.ts'
 import { healthySiteState } from '../faces/situation.ts'
 import { onBattery } from '../faces/ups-situation.ts'
 
-const patchingHeld = (state: State, host: string) => holdsOn(state, 'patching', { host }, NOON)[0]?.sentence
+const patchingHeld = (state: State, host: string) => listActiveHolds(state, 'patching', { host }, NOON)[0]?.sentence
 
 test('no guest is patched on battery', () => {
   expect(patchingHeld(healthySiteState(), 'pve1')).toBeUndefined()

@@ -2,7 +2,7 @@ import { createServer, type Server } from 'node:http'
 import type { AddressInfo } from 'node:net'
 import { afterAll, beforeAll, describe, expect, it } from 'vitest'
 import type { Labels } from '../../src/core/alert-catalog/types.ts'
-import { fingerprintOf } from '../../src/core/alerts/fingerprint.ts'
+import { computeFingerprint } from '../../src/core/alerts/fingerprint.ts'
 import { alertmanagerDriver } from '../../src/drivers/channels/alertmanager/driver.ts'
 import { sampleAlert, sampleMessage } from '../../src/drivers/channels/testing/sample-message.ts'
 import { AlertmanagerEmulator } from '../../src/lab/servers/channels/alertmanager.ts'
@@ -55,7 +55,7 @@ receivers: [{ name: relay, webhook_configs: [{ url: 'http://127.0.0.1:${port}/ho
 
   it('Alertmanager sends an alert back with its original fingerprint, first firing and then resolved', async () => {
     const labels = { alertname: 'HostDown', host: 'pve3 ä"\\\n', severity: 'critical', cluster: 'Zürich 🔥', _x: ' y ' }
-    const alert = sampleAlert({ labels, fingerprint: fingerprintOf(labels), startsMs: Date.now() - 60_000 })
+    const alert = sampleAlert({ labels, fingerprint: computeFingerprint(labels), startsMs: Date.now() - 60_000 })
     const sent = await (await channel()).send({ message: sampleMessage({ alerts: [alert] }), plain: false }, never)
     expect(sent).toMatchObject({ ok: true })
     await expect.poll(() => returned(alert.fingerprint, 'firing')?.labels).toEqual(labels)

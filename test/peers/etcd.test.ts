@@ -9,7 +9,7 @@ import { type EtcdSettings, EtcdStore } from '../../src/clients/etcd/etcd-store.
 import { MAX_RESPONSE_BYTES } from '../../src/clients/etcd/gateway.ts'
 import { InMemorySecret } from '../../src/config/secret.ts'
 import { nextBatch } from '../../src/core/pair/rows.ts'
-import { claimNetwork } from '../../src/lab/testing/network.ts'
+import { reserveSubnet } from '../../src/lab/testing/network.ts'
 import { EtcdModel } from '../sim/pair/etcd-model.ts'
 import { selfSigned } from '../sockets/certificate.ts'
 import { Etcd } from './etcd.ts'
@@ -161,7 +161,7 @@ describe.skipIf(reason)('the real etcd', () => {
   })
 
   test('expired certificates are reported, and renewed ones need no restart', async () => {
-    const address = `${await claimNetwork()}.1`
+    const address = `${await reserveSubnet()}.1`
     const folder = mkdtempSync(join(tmpdir(), 'watchdog-tls-'))
     const [ca, server, client] = [join(folder, 'ca'), join(folder, 'server'), join(folder, 'client')]
     const [valid, expired] = [selfSigned('valid', address), selfSigned('expired', address, 'ec', Date.UTC(2020, 0, 1))]

@@ -4,7 +4,7 @@ import { mkdtempSync, rmSync } from 'node:fs'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { promisify } from 'node:util'
-import { claimNetwork } from '../../src/lab/testing/network.ts'
+import { reserveSubnet } from '../../src/lab/testing/network.ts'
 import { until } from '../e2e/site/until.ts'
 import { peer } from './find-peer.ts'
 
@@ -53,7 +53,7 @@ export class Etcd {
 
   /** Starts a single-member cluster on its own loopback address. */
   static async open(flags: readonly string[] = []): Promise<Etcd> {
-    const etcd = new Etcd(`${await claimNetwork()}.1`, { flags })
+    const etcd = new Etcd(`${await reserveSubnet()}.1`, { flags })
     await etcd.start()
     return etcd
   }

@@ -84,19 +84,22 @@ describe.skipIf(reason)('fence_ipmilan against a BMC', () => {
 
   test('fence_ipmilan reports that no BMC responds at the address', async () => {
     const nobody = await device({ ipport: await freeUdpPort(), power_timeout: 2, ipmitool_timeout: 1 })
-    expect(await nobody.read('', never)).toMatchObject({ ok: false, error: { code: 'timeout', mayHaveLanded: false } })
+    expect(await nobody.read('', never)).toMatchObject({
+      ok: false,
+      error: { code: 'timeout', mayHaveTakenEffect: false },
+    })
   })
 
   test('a missing ipmitool is reported as a failure that cannot have switched anything', async () => {
     const outcome = await (await device({ ipmitool_path: join(dir, 'no-ipmitool') })).turnOff('', never)
-    expect(outcome).toMatchObject({ ok: false, error: { code: 'refused', mayHaveLanded: false } })
+    expect(outcome).toMatchObject({ ok: false, error: { code: 'refused', mayHaveTakenEffect: false } })
     expect(JSON.stringify(outcome)).toContain('Ipmitool not found or not accessible')
   })
 
   test('a command that the BMC acknowledges but does not execute counts as a failure', async () => {
     bmc.jam()
     const outcome = await (await device({ power_timeout: 2 })).turnOff('', never)
-    expect(outcome).toMatchObject({ ok: false, error: { code: 'timeout', mayHaveLanded: true } })
+    expect(outcome).toMatchObject({ ok: false, error: { code: 'timeout', mayHaveTakenEffect: true } })
     expect(bmc.calls()).toContain('set power 0')
     expect(bmc.power()).toBe('on')
   })

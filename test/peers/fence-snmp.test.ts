@@ -5,7 +5,7 @@ import { afterAll, afterEach, describe, expect, test, vi } from 'vitest'
 import { loadConfiguration } from '../../src/app/configuration/load.ts'
 import type { Cli } from '../../src/cli/cli.ts'
 import { initCommand } from '../../src/cli/commands/init.ts'
-import { processTerminal } from '../../src/cli/terminal.ts'
+import { createProcessTerminal } from '../../src/cli/terminal.ts'
 import { formatProblems } from '../../src/config/problem.ts'
 import { type FenceSettings, fenceDriver } from '../../src/drivers/power/fence/driver.ts'
 import { missingPeers, peerPath } from './find-peer.ts'
@@ -37,7 +37,7 @@ async function init(model: 'apc' | 'eaton', ...more: string[]) {
   const to = (key: keyof typeof ended) => (text: string) => {
     ended[key] += text
   }
-  const terminal = { ...processTerminal({}), canAsk: false, out: to('out'), raw: to('out'), err: to('err') }
+  const terminal = { ...createProcessTerminal({}), canPrompt: false, out: to('out'), raw: to('out'), err: to('err') }
   const cli: Cli = { terminal, env: {}, globals: () => ({}), end: to('exit') }
   const args = [
     ...['127.0.0.1', '--driver', 'fence', '--port', `${await startPdu(model)}`, '-o', '-', '--gateway', '127.0.0.1'],

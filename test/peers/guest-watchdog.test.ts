@@ -3,12 +3,12 @@ import { mkdtempSync, rmSync, writeFileSync } from 'node:fs'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { expect, onTestFailed, onTestFinished, test } from 'vitest'
-import type { ClusterClient } from '../../src/clients/proxmox/asking/cluster-client.ts'
+import type { ClusterClient } from '../../src/clients/proxmox/client/cluster-client.ts'
 import { GuestAgent } from '../../src/clients/proxmox/guests/agent.ts'
-import { INSPECT_SCRIPT, kernelPanicScript } from '../../src/clients/proxmox/guests/linux.ts'
+import { buildKernelPanicScript, INSPECT_SCRIPT } from '../../src/clients/proxmox/guests/linux.ts'
 import { createVmApi } from '../../src/clients/proxmox/guests/vm-api.ts'
 import { buildClusterModel } from '../../src/core/cluster/model.ts'
-import { buildClusterViews, config, guest, NOW, storage } from '../../src/core/cluster/testing/lab.ts'
+import { buildClusterViews, buildGuestConfig, guest, NOW, storage } from '../../src/core/cluster/testing/lab.ts'
 import { guestSetupScript, WATCHDOG_FEED_SCRIPT } from '../../src/core/guests/setup.ts'
 import { failure } from '../../src/core/result.ts'
 import { GuestCommands } from '../../src/engine/guests/commands.ts'
@@ -46,7 +46,7 @@ function watching(cluster: ClusterClient, qmp: QemuSocket, watchdog: string) {
   const { signal } = stopping
   const views = buildClusterViews({
     guests: [guest(100, 'pve1', { name: 'web' })],
-    configs: { 'qemu/100': config({ watchdog }) },
+    configs: { 'qemu/100': buildGuestConfig({ watchdog }) },
     storages: [storage('pve1', 'local')],
   })
   const unavailable = async () => failure('not-supported', '')
@@ -58,17 +58,18 @@ function watching(cluster: ClusterClient, qmp: QemuSocket, watchdog: string) {
   })
   const monitor = new GuestMonitor({
     clock: cluster.clock,
-    watch: { cluster: 'home', refresh: async () => {}, lookAtGuest: unavailable, permissions: unavailable },
+    watch: { cluster: 'home', refresh: async () => {}, inspectGuest: unavailable, permissions: unavailable },
     vms,
     act: (purpose, { node, vmid }, work) => runner.perform({ purpose, cluster: 'home', work: { ...work, node, vmid } }),
     model: () => buildClusterModel(views, NOW),
     intervalMs: 30_000,
     journal: new MemoryServiceJournal(),
-    feed: (input) => input.kind === 'noted' && input.code === 'guest-watchdog-expired' && expiries.push(input.sentence),
+    dispatch: (input) =>
+      input.kind === 'noted' && input.code === 'guest-watchdog-expired' && expiries.push(input.sentence),
     alerts: () => ({}),
     log: () => {},
     recovery: () => undefined,
-    siteHold: () => undefined,
+    findGlobalHold: () => undefined,
     probe: () => expect.unreachable(),
     ownAddresses: () => [],
     signal,
@@ -215,7 +216,7 @@ test('shellcheck accepts every script that runs in a guest', (context) => {
   const installed = WATCHDOG_FEED_SCRIPT.split(/'?EOF'?\n/)[1]
   const pasted = (['debian', 'ubuntu', 'alma'] as const).map(guestSetupScript)
   expect(installed).toContain('modprobe')
-  for (const input of [INSPECT_SCRIPT, kernelPanicScript(150), installed, ...pasted]) {
+  for (const input of [INSPECT_SCRIPT, buildKernelPanicScript(150), installed, ...pasted]) {
     expect(execFileSync(shellcheck.path, ['-s', 'sh', '-'], { input, encoding: 'utf8' })).toBe('')
   }
 })

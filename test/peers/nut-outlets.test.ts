@@ -46,10 +46,10 @@ test('the nut driver switches an outlet through a real upsd', async (context) =>
   expect(await device.turnOn('1', signal)).toMatchObject({ value: { state: 'on' } })
   expect(site.strip.outlets[0]?.timer).toBeUndefined()
 
-  const refused = { error: { code: 'credentials-refused', mayHaveLanded: false } }
+  const refused = { error: { code: 'credentials-refused', mayHaveTakenEffect: false } }
   expect(await device.turnOff('2', signal, 60_000)).toMatchObject(refused)
   expect(await (await as({ ...OUTLETS_USER, password: 'wrong' })).identify(signal)).toMatchObject(refused)
-  expect(site.world.switchings).toMatchObject([
+  expect(site.world.relayChanges).toMatchObject([
     { outlet: 0, on: false },
     { outlet: 0, on: true },
   ])

@@ -5,10 +5,10 @@ import { setTimeout as sleep } from 'node:timers/promises'
 import { afterAll, afterEach, beforeAll, beforeEach, describe, expect, test } from 'vitest'
 import { PacedClock } from '../../src/app/system-clock.ts'
 import { NutConnection } from '../../src/clients/nut/connection.ts'
-import type { NutUnit } from '../../src/clients/nut/settings.ts'
+import type { NutUpsSettings } from '../../src/clients/nut/settings.ts'
 import { watchNut } from '../../src/clients/nut/watch.ts'
 import { InMemorySecret } from '../../src/config/secret.ts'
-import type { UpsReading } from '../../src/core/state/features/ups-site.ts'
+import type { UpsReading } from '../../src/core/state/features/ups-observation.ts'
 import type { UpsWatch } from '../../src/ports/ups.ts'
 import { missingPeers } from './find-peer.ts'
 import { ADMIN, SECONDARY, Upsd, upsdMissing } from './upsd.ts'
@@ -20,7 +20,7 @@ let upsd: Upsd
 let watch: UpsWatch | undefined
 let readings: UpsReading[] = []
 
-function unit(part: Partial<NutUnit> = {}): NutUnit {
+function unit(part: Partial<NutUpsSettings> = {}): NutUpsSettings {
   const { username, password } = SECONDARY
   return {
     name: 'rack',
@@ -33,7 +33,7 @@ function unit(part: Partial<NutUnit> = {}): NutUnit {
   }
 }
 
-function begin(part: Partial<NutUnit> = {}): UpsWatch {
+function begin(part: Partial<NutUpsSettings> = {}): UpsWatch {
   readings = []
   watch = watchNut(
     { units: [unit(part)], pollMs: 100, timeoutMs: 2_000 },

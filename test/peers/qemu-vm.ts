@@ -8,7 +8,7 @@ import { onTestFinished } from 'vitest'
 import { PacedClock, SystemClock } from '../../src/app/system-clock.ts'
 import type { Endpoint } from '../../src/clients/proxmox/api/endpoint.ts'
 import type { ApiRequest } from '../../src/clients/proxmox/api/request.ts'
-import type { ClusterClient } from '../../src/clients/proxmox/asking/cluster-client.ts'
+import type { ClusterClient } from '../../src/clients/proxmox/client/cluster-client.ts'
 import { failure } from '../../src/core/result.ts'
 import { rootOf } from './qemu.ts'
 

@@ -71,26 +71,26 @@ describe.skipIf(reason)('a real sshd', () => {
     })
 
   test('a node is inspected over SSH, and its host key is stored', async () => {
-    expect(await shell('key').look('pve1')).toMatchObject({ ok: true, facts: { units: { 'watchdog-mux': {} } } })
+    expect(await shell('key').inspect('pve1')).toMatchObject({ ok: true, facts: { units: { 'watchdog-mux': {} } } })
     expect(readFileSync(join(folder, 'state 100%', 'known_hosts'), 'utf8')).toContain('ssh-ed25519')
   })
 
   test('an sshd that does not accept our key is reported', async () => {
-    expect(await shell('other').look('pve1')).toMatchObject({ ok: false, code: 'unauthorized' })
+    expect(await shell('other').inspect('pve1')).toMatchObject({ ok: false, code: 'unauthorized' })
   })
 
   test('a key that is missing, or is not a private key, is named as the reason', async () => {
-    expect((await shell('absent').look('pve1')).sentence).toMatch(/the private key .*absent does not exist/)
+    expect((await shell('absent').inspect('pve1')).sentence).toMatch(/the private key .*absent does not exist/)
     writeFileSync(join(folder, 'text'), 'not a key', { mode: 0o600 })
-    expect((await shell('text').look('pve1')).sentence).toMatch(
+    expect((await shell('text').inspect('pve1')).sentence).toMatch(
       /text is not a valid private key or is protected by a passphrase/,
     )
   })
 
   test('an sshd whose host key has changed is refused', async () => {
-    expect(await shell('key').look('pve1')).toMatchObject({ ok: true })
+    expect(await shell('key').inspect('pve1')).toMatchObject({ ok: true })
     await stop()
     await serve('host2')
-    expect(await shell('key').look('pve1')).toMatchObject({ ok: false, code: 'host-key' })
+    expect(await shell('key').inspect('pve1')).toMatchObject({ ok: false, code: 'host-key' })
   })
 })

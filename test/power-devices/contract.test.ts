@@ -42,7 +42,7 @@ describe.concurrent('every power device', () => {
     expect(rig.device.driver).toBe(subject.driver)
     await rig.until('host-recovered')
     await rig.pass(LONG_MS)
-    expect(rig.switchings).toEqual(ONE_CYCLE)
+    expect(rig.relayChanges).toEqual(ONE_CYCLE)
     expect(rig.world.strips[0]?.outlets[0]?.timer).toBeUndefined()
   })
 
@@ -50,7 +50,7 @@ describe.concurrent('every power device', () => {
     const rig = await Rig.open(context, subject)
     rig.order('cycle', { verify: true })
     await rig.until('mapping-verified')
-    expect(rig.switchings).toEqual(ONE_CYCLE)
+    expect(rig.relayChanges).toEqual(ONE_CYCLE)
   })
 
   each('$title: an OFF that is acknowledged and not carried out is not believed', async (subject, context) => {
@@ -59,14 +59,14 @@ describe.concurrent('every power device', () => {
     await rig.until('cycle-failed')
     expect(rig.codes).not.toContain('outlets-off')
     advanceTo(rig.world, rig.world.nowMs + LONG_MS)
-    expect(rig.switchings).toEqual([])
+    expect(rig.relayChanges).toEqual([])
   })
 
   each('$title: an ON that is acknowledged and not carried out is sent again', async (subject, context) => {
     const rig = await holding(context, subject)
     rig.emulator.plan({ kind: 'ack-without-applying', count: 1 })
     await rig.until('cycle-done')
-    expect(rig.switchings).toEqual(ONE_CYCLE)
+    expect(rig.relayChanges).toEqual(ONE_CYCLE)
   })
 
   each('$title: the outlet is read back if the reply to an OFF is lost', async (subject, context) => {
@@ -74,16 +74,16 @@ describe.concurrent('every power device', () => {
     rig.emulator.plan({ kind: 'lose-answer', count: 1 })
     await rig.until('cycle-done')
     expect(rig.codes).not.toContain('off-not-landed')
-    expect(rig.switchings).toEqual(ONE_CYCLE)
+    expect(rig.relayChanges).toEqual(ONE_CYCLE)
   })
 
   each('$title: a late OFF counts only once it has landed', async (subject, context) => {
     const rig = await hung(context, subject)
     rig.emulator.plan({ kind: 'late-command', count: 1, delayMs: 3000 })
     await rig.until('outlets-off')
-    expect(rig.switchings).toEqual(['0 off by command'])
+    expect(rig.relayChanges).toEqual(['0 off by command'])
     await rig.until('host-recovered')
-    expect(rig.switchings).toEqual(ONE_CYCLE)
+    expect(rig.relayChanges).toEqual(ONE_CYCLE)
   })
 
   each('$title: an OFF that lands a second time, after the ON, is undone', async (subject, context) => {
@@ -91,7 +91,7 @@ describe.concurrent('every power device', () => {
     rig.emulator.plan({ kind: 'repeat-command', count: 1, delayMs: 5000 })
     rig.order('cycle', { holdMs: 1000 })
     await rig.until('cycle-done')
-    expect(rig.switchings).toEqual([...ONE_CYCLE, ...ONE_CYCLE])
+    expect(rig.relayChanges).toEqual([...ONE_CYCLE, ...ONE_CYCLE])
   })
 
   each('$title: the ON waits for a device that lost its network after the OFF', async (subject, context) => {
@@ -101,7 +101,7 @@ describe.concurrent('every power device', () => {
     expect(rig.codes).not.toContain('cycle-done')
     await rig.act({ kind: 'strip-online', strip: 'strip' })
     await rig.until('host-recovered')
-    expect(rig.switchings).toEqual(ONE_CYCLE)
+    expect(rig.relayChanges).toEqual(ONE_CYCLE)
   })
 
   each(
@@ -110,7 +110,7 @@ describe.concurrent('every power device', () => {
       const rig = await holding(context, subject)
       await rig.act({ kind: 'strip-reboot', strip: 'strip', outlets: 'off' })
       await rig.until('host-recovered')
-      expect(rig.switchings).toEqual(['0 off by command', '1 off by strip-reboot', '0 on by command'])
+      expect(rig.relayChanges).toEqual(['0 off by command', '1 off by strip-reboot', '0 on by command'])
     },
   )
 
@@ -121,7 +121,7 @@ describe.concurrent('every power device', () => {
     await rig.check()
     await rig.pass(LONG_MS)
     expect(rig.codes).toContain('person-switched-off')
-    expect(rig.switchings).toEqual(['0 off by strip-reboot', '1 off by strip-reboot'])
+    expect(rig.relayChanges).toEqual(['0 off by strip-reboot', '1 off by strip-reboot'])
   })
 
   each('$title: a new login is reported before it is needed, without the secret', async (subject, context) => {
@@ -131,15 +131,15 @@ describe.concurrent('every power device', () => {
     expect(rig.failures.map(({ code }) => code)).toEqual(['credentials-refused'])
     expect(rig.codes).toContain('power-device-unreachable')
     await rig.pass(LONG_MS)
-    expect(rig.switchings).toEqual([])
+    expect(rig.relayChanges).toEqual([])
     expect(JSON.stringify([rig.events, rig.failures])).not.toContain('c0rrect')
   })
 
   each('$title: an OFF that was cancelled is not sent', async (subject, context) => {
     const rig = await Rig.open(context, subject)
     const outcome = await rig.device.turnOff(rig.emulator.outlet, AbortSignal.abort())
-    expect(outcome).toMatchObject({ error: { code: 'aborted', mayHaveLanded: false } })
-    expect(rig.switchings).toEqual([])
+    expect(outcome).toMatchObject({ error: { code: 'aborted', mayHaveTakenEffect: false } })
+    expect(rig.relayChanges).toEqual([])
   })
 
   test.for(having('identity'))('$title: another device at its address gets no OFF', async (subject, context) => {
@@ -147,7 +147,7 @@ describe.concurrent('every power device', () => {
     await rig.act(OTHER_DEVICE)
     await rig.pass(LONG_MS)
     expect(rig.codes).toContain('identity-mismatch')
-    expect(rig.switchings).toEqual([])
+    expect(rig.relayChanges).toEqual([])
   })
 
   test.for(having('identity'))('$title: another device at its address gets no ON', async (subject, context) => {
@@ -155,29 +155,29 @@ describe.concurrent('every power device', () => {
     await rig.act(OTHER_DEVICE)
     await rig.until('identity-mismatch')
     await rig.pass(5000)
-    expect(rig.switchings).toEqual(['0 off by command'])
+    expect(rig.relayChanges).toEqual(['0 off by command'])
   })
 
   test.for(having('timer'))('$title: its timer turns the outlet on if the watchdog dies', async (subject, context) => {
     const rig = await holding(context, subject)
     advanceTo(rig.world, rig.world.nowMs + HOLD_MS)
-    expect(rig.switchings).toEqual(['0 off by command'])
+    expect(rig.relayChanges).toEqual(['0 off by command'])
     advanceTo(rig.world, rig.world.nowMs + LONG_MS)
-    expect(rig.switchings).toEqual(['0 off by command', '0 on by timer'])
+    expect(rig.relayChanges).toEqual(['0 off by command', '0 on by timer'])
   })
 
   test.for(having('timer'))('$title: a timer whose OFF never follows switches nothing', async (subject, context) => {
     const rig = await Rig.open(context, subject)
     expect(await rig.device.arm?.(rig.emulator.outlet, 60, context.signal)).toMatchObject({ ok: true })
     advanceTo(rig.world, rig.world.nowMs + LONG_MS)
-    expect(rig.switchings).toEqual([])
+    expect(rig.relayChanges).toEqual([])
   })
 
   test.for(having('timer'))('$title: its timer does not undo an order to stay off', async (subject, context) => {
     const rig = await holding(context, subject)
     rig.order('off', { untilMs: 'release' })
     await rig.pass(LONG_MS)
-    expect(rig.switchings).toEqual(['0 off by command'])
+    expect(rig.relayChanges).toEqual(['0 off by command'])
   })
 
   test.for(having('hub'))(
@@ -188,7 +188,7 @@ describe.concurrent('every power device', () => {
       await rig.until('on-failed')
       rig.emulator.setHubDown?.(false)
       await rig.until('cycle-done')
-      expect(rig.switchings).toEqual([
+      expect(rig.relayChanges).toEqual([
         '0 off by command',
         `0 on by ${subject.has.includes('timer') ? 'timer' : 'command'}`,
       ])

@@ -1,7 +1,7 @@
 import { expect, test } from 'vitest'
 import { setup } from '../../src/drivers/power/shelly/setup.ts'
 import { withUnlistedOutlets } from '../../src/engine/unlisted-outlets.ts'
-import { devicesOf } from '../../src/http/views/power.ts'
+import { listDeviceViews } from '../../src/http/views/power.ts'
 import { HomeAssistantServer } from '../../src/lab/servers/switches/home-assistant.ts'
 import { ShellyGen1Server, ShellyGen2Server } from '../../src/lab/servers/switches/shelly.ts'
 import type { SwitchRequest, SwitchResponse, SwitchServer } from '../../src/lab/servers/switches/switch-server.ts'
@@ -9,7 +9,7 @@ import { TasmotaServer } from '../../src/lab/servers/switches/tasmota.ts'
 import { createSite, type Rig, rigWith } from './rig.ts'
 import { LOGIN } from './subjects.ts'
 
-const faultsOf = (rig: Rig) => devicesOf(rig.state, rig.now())[0]?.faults?.map(({ code }) => code)
+const faultsOf = (rig: Rig) => listDeviceViews(rig.state, rig.now())[0]?.faults?.map(({ code }) => code)
 const alertsOf = (rig: Rig) => Object.keys(rig.state.alerts).map((key) => key.split('/')[0])
 
 test.for([
@@ -34,7 +34,7 @@ test.for([
 test('an unknown state is a fault from the second check on', async (context) => {
   const { rig } = await rigWith(context, TasmotaServer)
   const check = () => {
-    rig.feed({ kind: 'device-read', device: 'strip', readings: { '1': { state: 'unknown', at: rig.now() } } })
+    rig.dispatch({ kind: 'device-read', device: 'strip', readings: { '1': { state: 'unknown', at: rig.now() } } })
     return faultsOf(rig)
   }
   expect([check(), check()]).toEqual([undefined, ['outlet-unreadable']])
@@ -43,7 +43,7 @@ test('an unknown state is a fault from the second check on', async (context) => 
 
 test('an outlet that a device omits from its list is read individually', async (context) => {
   const { rig } = await rigWith(context, TasmotaServer)
-  const device = Object.assign(rig.device, { listsAll: false })
+  const device = Object.assign(rig.device, { listsAllOutlets: false })
   const readings = await withUnlistedOutlets(device, [], ['1', '7'], context.signal)
   expect(readings.map(({ state }) => state)).toEqual(['on', 'unknown'])
 })
@@ -60,7 +60,7 @@ test.for([1, 2])(
     }
     expect(alertsOf(rig)).toContain('OutletTripped')
     expect(JSON.stringify(rig.events)).not.toContain('someone else')
-    expect(rig.switchings).toEqual(['0 off by person'])
+    expect(rig.relayChanges).toEqual(['0 off by person'])
   },
 )
 
@@ -69,14 +69,14 @@ test('firmware that acknowledges unknown commands is reported, and cycled withou
   expect(faultsOf(rig)).toEqual(['outlet-ignores-commands'])
   rig.order('cycle')
   await rig.until('cycle-done')
-  expect(rig.switchings).toEqual(['0 off by command', '0 on by command'])
+  expect(rig.relayChanges).toEqual(['0 off by command', '0 on by command'])
 })
 
 test('a plug that Home Assistant lists as a light is cycled', async (context) => {
   const { rig } = await rigWith(context, HomeAssistantServer, { domain: 'light' })
   rig.order('cycle')
   await rig.until('cycle-done')
-  expect(rig.switchings).toEqual(['0 off by command', '0 on by command'])
+  expect(rig.relayChanges).toEqual(['0 off by command', '0 on by command'])
 })
 
 test('a Shelly that starts to redirect to HTTPS is still cycled, and init pins its certificate', async (context) => {
@@ -94,7 +94,7 @@ test('a Shelly that starts to redirect to HTTPS is still cycled, and init pins i
   server.origin = `https://${secure.address}:${secure.port}`
   rig.order('cycle')
   await rig.until('cycle-done')
-  expect(rig.switchings).toEqual(['0 off by command', '0 on by command'])
+  expect(rig.relayChanges).toEqual(['0 off by command', '0 on by command'])
   const section = await setup.section({ address: server.address, port: server.port, overrides: {} })
   const keys = section.ok && Object.fromEntries(section.value.map(({ key, value }) => [key, value]))
   expect(keys).toMatchObject({ port: secure.port, https: true, tls: { fingerprint: expect.any(String) } })

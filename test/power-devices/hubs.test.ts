@@ -1,5 +1,5 @@
 import { describe, expect, test } from 'vitest'
-import { wattsOf } from '../../src/drivers/power/home-assistant/api.ts'
+import { parseSensorWatts } from '../../src/drivers/power/home-assistant/api.ts'
 import { homeAssistantDriver } from '../../src/drivers/power/home-assistant/driver.ts'
 import { HomeAssistantServer } from '../../src/lab/servers/switches/home-assistant.ts'
 import { NutPduServer } from '../../src/lab/servers/switches/nut-pdu.ts'
@@ -34,7 +34,7 @@ describe('Home Assistant', () => {
     expect(rig.events.filter(({ sentence }) => sentence.includes('verified'))).toEqual([])
     await rig.act({ kind: 'strip-online', strip: 'strip' })
     await rig.until('host-recovered')
-    expect(rig.switchings).toEqual(['0 off by command', '0 on by command'])
+    expect(rig.relayChanges).toEqual(['0 off by command', '0 on by command'])
   })
 
   test('after an OFF without effect, only its power sensor can show that the plug is still on', async (context) => {
@@ -51,7 +51,7 @@ describe('Home Assistant', () => {
   })
 
   test.for([
-    ['only assumes the state', { isAssumed: true }, {}],
+    ['only assumes the state', { hasAssumedState: true }, {}],
     ['set `pinDevice: false`', { isAdministrator: false }, {}],
     ['the entity switch.typo does not exist', {}, { entity: 'switch.typo' }],
   ] as const)('the first check of Home Assistant reports: %s', async ([words, traits, device], context) => {
@@ -69,7 +69,7 @@ describe('Home Assistant', () => {
     )
     rig.order('cycle')
     await rig.until('cycle-done')
-    expect(rig.switchings).toEqual(['0 off by command', '0 on by command'])
+    expect(rig.relayChanges).toEqual(['0 off by command', '0 on by command'])
   })
 
   test.for(['all', 'switch.a,switch.b', "switch.a')", 'input_boolean.a'])(
@@ -88,7 +88,9 @@ describe('Home Assistant', () => {
     ['unavailable', 'W', undefined],
     ['', 'W', undefined],
   ] as const)('a sensor that says "%s" %s gives %s watts', ([state, unit_of_measurement, watts]) => {
-    expect(wattsOf({ entity_id: 'sensor.a', last_changed: '', state, attributes: { unit_of_measurement } })).toBe(watts)
+    expect(
+      parseSensorWatts({ entity_id: 'sensor.a', last_changed: '', state, attributes: { unit_of_measurement } }),
+    ).toBe(watts)
   })
 })
 
@@ -97,7 +99,7 @@ describe('NUT', () => {
     const { rig, server } = await rigWith(context, NutPduServer, {}, { device: { verifyWithin: '5m' } })
     server.isBetweenPolls = true
     server.plan({ kind: 'lose-answer', count: 1 })
-    expect(await rig.device.turnOff('1', context.signal, 60_000)).toMatchObject({ error: { mayHaveLanded: true } })
+    expect(await rig.device.turnOff('1', context.signal, 60_000)).toMatchObject({ error: { mayHaveTakenEffect: true } })
     expect(await rig.device.readAll(context.signal)).toMatchObject({ value: [{ state: 'unknown' }, { state: 'on' }] })
     server.isBetweenPolls = false
     expect(await rig.device.read('1', context.signal)).toMatchObject({ value: { state: 'off' } })
@@ -112,6 +114,6 @@ describe('NUT', () => {
     const { rig } = await rigWith(context, NutPduServer, {}, { device: { timer: undefined } })
     rig.order('cycle')
     await rig.until('cycle-done')
-    expect(rig.world.timersArmed).toBe(0)
+    expect(rig.world.armedTimerCount).toBe(0)
   })
 })

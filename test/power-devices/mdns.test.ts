@@ -3,7 +3,7 @@ import { once } from 'node:events'
 import fc from 'fast-check'
 import { expect, test } from 'vitest'
 import { discoverNetwork } from '../../src/cli/discover-network.ts'
-import { readAnnouncements } from '../../src/drivers/power/mdns.ts'
+import { parseAnnouncements } from '../../src/drivers/power/mdns.ts'
 
 const HTTP = '_http._tcp.local'
 const ANNOUNCED = [
@@ -74,7 +74,7 @@ test('a driver that cannot search says so', async () => {
 })
 
 test('an mDNS name that points to itself, or any other malformed response, does no harm', () => {
-  const read = (datagram: Buffer) => readAnnouncements(datagram, HTTP, '127.0.0.1')
+  const read = (datagram: Buffer) => parseAnnouncements(datagram, HTTP, '127.0.0.1')
   const whole = answer(ANNOUNCED[0])
   expect(read(Buffer.concat([whole.subarray(0, 12), Buffer.from([0xc0, 12])]))).toEqual([])
   fc.assert(

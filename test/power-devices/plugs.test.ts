@@ -1,5 +1,5 @@
 import { describe, expect, test } from 'vitest'
-import { digestAuthorization } from '../../src/drivers/power/shelly/client.ts'
+import { buildDigestAuthorization } from '../../src/drivers/power/shelly/client.ts'
 import { ShellyGen1Server, ShellyGen2Server } from '../../src/lab/servers/switches/shelly.ts'
 import {
   HttpSwitchServer,
@@ -37,19 +37,19 @@ describe.for([ShellyGen1Server, ShellyGen2Server, TasmotaServer].map((Kind) => [
     test('no OFF is sent late, to an unknown outlet, or to a device that was just swapped', async (context) => {
       const { rig } = await rigWith<SwitchServer>(context, Kind)
       const off = (outlet: string, withinMs = 60_000) => rig.device.turnOff(outlet, context.signal, withinMs)
-      const refused = (code: string) => ({ error: { code, mayHaveLanded: false } })
+      const refused = (code: string) => ({ error: { code, mayHaveTakenEffect: false } })
       expect(await off(rig.emulator.outlet, 0)).toMatchObject(refused('timeout'))
       expect(await off('7')).toMatchObject(refused('no-such-outlet'))
       await rig.act({ kind: 'swap-identity', strip: 'strip', deviceId: 'B2'.repeat(20) })
       expect(await off(rig.emulator.outlet)).toMatchObject(refused('identity-mismatch'))
-      expect(rig.switchings).toEqual([])
+      expect(rig.relayChanges).toEqual([])
     })
 
     test('an OFF that is meant to last arms no timer', async (context) => {
       const { rig } = await rigWith<SwitchServer>(context, Kind)
       rig.order('off', { untilMs: 'release' })
       await rig.until('outlets-off')
-      expect(rig.world.timersArmed).toBe(0)
+      expect(rig.world.armedTimerCount).toBe(0)
     })
   },
 )
@@ -63,7 +63,7 @@ describe('Shelly', () => {
       count: 1,
       cnonce: 'f2/wE4q74E6zIJEtWaHKaf5wv/H5QzzpXusqGemxURZJ',
     }
-    expect(digestAuthorization(challenge, 'Mufasa', 'Circle of Life', request)).toContain(
+    expect(buildDigestAuthorization(challenge, 'Mufasa', 'Circle of Life', request)).toContain(
       'response="753927fa0e85d155564e2e272a28d1802ca10daf4496794697cf8db5856cb6c1"',
     )
   })
@@ -101,17 +101,17 @@ describe('Shelly', () => {
 describe('Tasmota', () => {
   test.for([true, false])(
     'a strip with its own words for ON and OFF is cycled (old firmware: %s)',
-    async (isOld, context) => {
-      const { rig } = await rigWith(context, TasmotaServer, { isOld, stateText: { on: 'AN', off: 'AUS' } })
+    async (hasOldFirmware, context) => {
+      const { rig } = await rigWith(context, TasmotaServer, { hasOldFirmware, stateText: { on: 'AN', off: 'AUS' } })
       rig.order('cycle')
       await rig.until('cycle-done')
-      expect(rig.switchings).toEqual(['0 off by command', '0 on by command'])
-      expect(rig.world.timersArmed).toBe(isOld ? 0 : 1)
+      expect(rig.relayChanges).toEqual(['0 off by command', '0 on by command'])
+      expect(rig.world.armedTimerCount).toBe(hasOldFirmware ? 0 : 1)
     },
   )
 
   test('old firmware refuses a login with status 200', async (context) => {
-    const { rig, server } = await rigWith(context, TasmotaServer, { isOld: true })
+    const { rig, server } = await rigWith(context, TasmotaServer, { hasOldFirmware: true })
     server.login = { ...LOGIN, password: 'another' }
     await rig.check()
     expect(rig.failures).toMatchObject([{ code: 'credentials-refused' }])
@@ -134,7 +134,7 @@ describe('Tasmota', () => {
     await expect(rigWith(context, TasmotaServer, {}, { host })).rejects.toThrow('strip has no outlet 0')
     const { rig } = await rigWith(context, TasmotaServer)
     expect(await rig.device.turnOff('0', context.signal, 60_000)).toMatchObject({ error: { code: 'no-such-outlet' } })
-    expect(rig.switchings).toEqual([])
+    expect(rig.relayChanges).toEqual([])
   })
 })
 

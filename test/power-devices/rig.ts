@@ -9,14 +9,14 @@ import { decide } from '../../src/core/decide.ts'
 import { EMPTY_SNAPSHOT, initialState } from '../../src/core/state/initial.ts'
 import type { WakeOnLan } from '../../src/core/state/policy.ts'
 import type { Effect, Event, Input, OperatorRequest, State } from '../../src/core/state/types.ts'
-import type { At } from '../../src/core/time.ts'
+import type { Instant } from '../../src/core/time.ts'
 import { DeviceQueues } from '../../src/engine/device-queues.ts'
 import type { Login, SwitchEnvironment, SwitchServer } from '../../src/lab/servers/switches/switch-server.ts'
-import { claimNetwork } from '../../src/lab/testing/network.ts'
+import { reserveSubnet } from '../../src/lab/testing/network.ts'
 import {
   type Action,
-  act,
   advanceTo,
+  applyLabAction,
   createWorld,
   type HostSpec,
   type Strip,
@@ -28,7 +28,7 @@ import { type Emulator, LOGIN, type Subject, served } from './subjects.ts'
 
 export const HOLD_MS = 120_000
 const MAX_WAIT_MS = 3_600_000
-const NETWORK = await claimNetwork()
+const NETWORK = await reserveSubnet()
 export const ADDRESS = `${NETWORK}.205`
 
 let opened = 0
@@ -106,27 +106,27 @@ export class Rig {
     )
     const rig = new Rig(site.world, emulator, configuration, await Promise.all(devices))
     context.onTestFinished(() => rig.#queues.close())
-    rig.feed({ kind: 'started', breadcrumbs: [] })
+    rig.dispatch({ kind: 'started', breadcrumbs: [] })
     do await rig.check()
     while (rig.state.devicesNow.strip?.lastError?.code === 'timeout' && !context.signal.aborted)
     await rig.until(() => rig.state.hostsNow.pve1?.verdict === 'up')
     return rig
   }
 
-  now(): At {
+  now(): Instant {
     return { wallMs: 1.7e12 + this.world.nowMs, bootId: 'boot', monoMs: this.world.nowMs }
   }
 
   /** Every movement of a relay, such as `0 off by command`. */
-  get switchings(): string[] {
-    return this.world.switchings.map(({ outlet, on, by }) => `${outlet} ${on ? 'on' : 'off'} by ${by}`)
+  get relayChanges(): string[] {
+    return this.world.relayChanges.map(({ outlet, on, by }) => `${outlet} ${on ? 'on' : 'off'} by ${by}`)
   }
 
   get codes(): EventCode[] {
     return this.events.map(({ code }) => code)
   }
 
-  feed(input: Input): void {
+  dispatch(input: Input): void {
     const { state, events, effects, wakeAt } = decide(this.state, input, this.now())
     this.state = state
     this.events.push(...events)
@@ -136,11 +136,11 @@ export class Rig {
 
   order(goal: 'on' | 'off' | 'cycle', more: Partial<Extract<OperatorRequest, { order: 'switch' }>> = {}): void {
     const order = { order: 'switch', target: 'pve1', goal, by: 'test', reason: 'test', protected: false } as const
-    this.feed({ kind: 'operator', order: { ...order, ...more } })
+    this.dispatch({ kind: 'operator', order: { ...order, ...more } })
   }
 
   async act(action: Action): Promise<void> {
-    const result = act(this.world, action)
+    const result = applyLabAction(this.world, action)
     if (!result.ok) throw new Error(result.sentence)
     await this.emulator.follow()
   }
@@ -149,9 +149,9 @@ export class Rig {
   async check(): Promise<void> {
     await this.emulator.follow()
     for (const device of this.#queues.names()) {
-      const look = await this.#queues.look(device)
+      const look = await this.#queues.inspect(device)
       if (!look.ok) this.failures.push(look)
-      this.feed(look.ok ? { kind: 'device-read', device, ...look } : { kind: 'device-failed', device, ...look })
+      this.dispatch(look.ok ? { kind: 'device-read', device, ...look } : { kind: 'device-failed', device, ...look })
     }
   }
 
@@ -175,21 +175,21 @@ export class Rig {
   async #step(): Promise<void> {
     const effect = this.#effects.shift()
     if (effect === undefined) return this.#advance()
-    if (effect.kind === 'probe') this.feed({ kind: 'probed', evidence: this.#probe(effect.hosts) })
+    if (effect.kind === 'probe') this.dispatch({ kind: 'probed', evidence: this.#probe(effect.hosts) })
     if (effect.kind === 'wake-on-lan') await this.onWakeOnLan?.(effect)
     if (effect.kind !== 'command') return
     await this.emulator.follow()
     const result = await this.#queues.run(effect.command, () => true)
     if (result.outcome !== 'ok' && result.code !== 'not-supported') this.failures.push(result)
-    this.feed({ kind: 'command-result', command: effect.command.id, result })
+    this.dispatch({ kind: 'command-result', command: effect.command.id, result })
   }
 
   #advance(): void {
     advanceTo(this.world, Math.max(this.world.nowMs + 1, Math.min(this.#wakeMs, this.#nextRoundMs)))
-    if (this.world.nowMs < this.#nextRoundMs) return this.feed({ kind: 'wake' })
+    if (this.world.nowMs < this.#nextRoundMs) return this.dispatch({ kind: 'wake' })
     this.#nextRoundMs = this.world.nowMs + this.state.policy.intervalMs
     this.#round += 1
-    this.feed({ kind: 'round', round: this.#round, evidence: this.#probe() })
+    this.dispatch({ kind: 'round', round: this.#round, evidence: this.#probe() })
   }
 
   #probe(hosts?: readonly string[]) {

@@ -4,14 +4,14 @@ import { lookUpDriver, REGISTRIES } from '../../src/app/registry.ts'
 import type { Cli } from '../../src/cli/cli.ts'
 import { discoverCommand } from '../../src/cli/commands/discover.ts'
 import { initCommand } from '../../src/cli/commands/init.ts'
-import { processTerminal } from '../../src/cli/terminal.ts'
+import { createProcessTerminal } from '../../src/cli/terminal.ts'
 import { formatProblems } from '../../src/config/problem.ts'
-import { risks } from '../../src/config/risks/risks.ts'
+import { findConfigurationRisks } from '../../src/config/risks/risks.ts'
 import { HomeAssistantServer } from '../../src/lab/servers/switches/home-assistant.ts'
 import { NutPduServer } from '../../src/lab/servers/switches/nut-pdu.ts'
 import { ShellyGen2Server } from '../../src/lab/servers/switches/shelly.ts'
 import { TasmotaServer } from '../../src/lab/servers/switches/tasmota.ts'
-import { act } from '../../src/lab/world/index.ts'
+import { applyLabAction } from '../../src/lab/world/index.ts'
 import { ADDRESS, createSite } from './rig.ts'
 import { LOGIN, SUBJECTS } from './subjects.ts'
 
@@ -42,8 +42,8 @@ function commands(driver: string, port: number, login: readonly string[]) {
       ended[key] += text
     }
     const terminal = {
-      ...processTerminal({ NO_COLOR: '1' }),
-      canAsk: false,
+      ...createProcessTerminal({ NO_COLOR: '1' }),
+      canPrompt: false,
       out: to('out'),
       raw: to('out'),
       err: to('err'),
@@ -115,12 +115,12 @@ test.for([
   'nut, server: 192.0.2.1, upsName: pdu, username: a, password',
 ])('config check names the secret that is sent in clear: %s', (keys) => {
   const configuration = load(`powerDevices: [{ name: a, driver: ${keys}: { env: A } }]\nhosts: []`)
-  expect(risks(configuration, {}).map(({ code }) => code)).toContain('secret-in-clear')
+  expect(findConfigurationRisks(configuration, {}).map(({ code }) => code)).toContain('secret-in-clear')
 })
 
 test('a list of entities of more than 32 MiB is refused', async (context) => {
   const site = createSite()
-  act(site.world, { kind: 'rename-outlet', strip: 'strip', outlet: 1, alias: 'x'.repeat(32 * 1024 * 1024) })
+  applyLabAction(site.world, { kind: 'rename-outlet', strip: 'strip', outlet: 1, alias: 'x'.repeat(32 * 1024 * 1024) })
   const { discover } = await open(context, 'home-assistant', site)
   expect(await discover()).toMatchObject({ exit: 'unavailable', err: expect.stringContaining('larger than 33554432') })
 })

@@ -1,7 +1,7 @@
 import { once } from 'node:events'
 import { expect, type TestContext, test } from 'vitest'
 import { sendWakeOnLan } from '../../src/clients/wake-on-lan/magic-packet.ts'
-import { snapshotOf } from '../../src/core/state/apply.ts'
+import { toDurableSnapshot } from '../../src/core/state/apply.ts'
 import { initialState } from '../../src/core/state/initial.ts'
 import { openNetworkCard } from '../../src/lab/servers/switches/network-card.ts'
 import { ShellyGen2Server } from '../../src/lab/servers/switches/shelly.ts'
@@ -12,7 +12,7 @@ const HALF_AN_HOUR_MS = 1_800_000
 
 /** pve1 stays off when its power returns. */
 async function open(context: TestContext, { mac = MAC, host = {} } = {}) {
-  const site = createSite({ afterPowerLoss: 'stay-off' })
+  const site = createSite({ powerRestorePolicy: 'stay-off' })
   const card = await openNetworkCard(site.world, 'pve1', MAC, ADDRESS)
   context.onTestFinished(() => void card.close())
   const wakeOnLan = { mac, broadcast: ADDRESS, port: card.address().port }
@@ -58,7 +58,7 @@ test.for([
   expect(packets).toEqual([])
   rig.order('on')
   await rig.until('host-recovered')
-  expect(rig.switchings).toEqual([])
+  expect(rig.relayChanges).toEqual([])
 })
 
 test('wake-on-LAN packets continue across a restart, every 30 seconds, until the boot grace ends', async (context) => {
@@ -66,14 +66,15 @@ test('wake-on-LAN packets continue across a restart, every 30 seconds, until the
   await shutDown(rig)
   rig.order('on')
   await rig.pass(60_000)
-  rig.state = initialState(snapshotOf(rig.state), rig.state.policy, rig.now())
-  rig.feed({ kind: 'started', breadcrumbs: [] })
+  rig.state = initialState(toDurableSnapshot(rig.state), rig.state.policy, rig.now())
+  rig.dispatch({ kind: 'started', breadcrumbs: [] })
   await rig.pass(HALF_AN_HOUR_MS)
   expect([packets.length, state()]).toEqual([21, 'standby'])
 })
 
 const HOLDS: Record<string, (rig: Rig) => void> = {
-  pause: (rig) => rig.feed({ kind: 'operator', order: { order: 'pause', target: '*', by: 'test', reason: 'test' } }),
+  pause: (rig) =>
+    rig.dispatch({ kind: 'operator', order: { order: 'pause', target: '*', by: 'test', reason: 'test' } }),
   'dry-run': (rig) => {
     rig.state = { ...rig.state, policy: { ...rig.state.policy, mode: 'dry-run' } }
   },
@@ -87,7 +88,7 @@ test.for(Object.entries(HOLDS))(
     await rig.until('outlets-off')
     hold(rig)
     await rig.pass(HALF_AN_HOUR_MS)
-    expect([rig.switchings.at(-1), packets]).toEqual(['0 on by command', []])
+    expect([rig.relayChanges.at(-1), packets]).toEqual(['0 on by command', []])
   },
 )
 

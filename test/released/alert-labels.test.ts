@@ -1,9 +1,9 @@
 import { readFileSync } from 'node:fs'
 import { describe, expect, it } from 'vitest'
 import type { BuiltInAlertName } from '../../src/core/alert-catalog/table.ts'
+import { buildAlertLabels } from '../../src/core/alerts/own/build-update.ts'
 import { AlertContext } from '../../src/core/alerts/own/condition.ts'
-import { labelsOf } from '../../src/core/alerts/own/update.ts'
-import { findingsIn } from '../../src/core/cluster/testing/scene.ts'
+import { evaluateClusterFindings } from '../../src/core/cluster/testing/run-checks.ts'
 import { decide } from '../../src/core/decide.ts'
 import { Draft } from '../../src/core/state/draft.ts'
 import { NOON } from '../faces/clock.ts'
@@ -28,13 +28,13 @@ function recorded(release: string, kind: 'subject' | 'situation') {
 
 describe.each(['18b7c80', '3772619'])('the labels of release %s', (release) => {
   it.each(recorded(release, 'subject'))('$name about $of keeps its released labels', ({ name, of, labels }) => {
-    expect(labelsOf(observation, name, of)).toMatchObject(labels)
+    expect(buildAlertLabels(observation, name, of)).toMatchObject(labels)
   })
 
   it.each(recorded(release, 'situation'))('$name keeps its released labels when $of', ({ of, labels }) => {
     const [spec = {}, clues] = SITUATIONS[of] ?? []
-    const fired = findingsIn(spec, [], clues).map((each) => ({
-      ...labelsOf(observation, each.name, each.subject),
+    const fired = evaluateClusterFindings(spec, [], clues).map((each) => ({
+      ...buildAlertLabels(observation, each.name, each.subject),
       ...each.labels,
     }))
     expect(fired).toContainEqual(expect.objectContaining(labels))
@@ -42,7 +42,7 @@ describe.each(['18b7c80', '3772619'])('the labels of release %s', (release) => {
 })
 
 it('PveBackupFailed fires with the labels of both its guest and its node', () => {
-  const [finding] = findingsIn(SITUATIONS['a guest fails in a backup job']?.[0] ?? {})
+  const [finding] = evaluateClusterFindings(SITUATIONS['a guest fails in a backup job']?.[0] ?? {})
   if (finding === undefined) throw new Error('the failed backup was not found')
   expect(decide(healthySiteState(), { kind: 'observed', ...finding }, NOON).incoming).toMatchObject([
     { status: 'firing', labels: { alertname: 'PveBackupFailed', cluster: 'home', guest: 'qemu/100', node: 'pve1' } },

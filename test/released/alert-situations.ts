@@ -1,25 +1,25 @@
 import type { ExternalFacts } from '../../src/core/cluster/external-facts.ts'
 import {
-  config,
-  guest,
-  job,
-  NOW,
-  NOW_S,
-  read,
-  storage,
-  type TestClusterSpec,
-  task,
-} from '../../src/core/cluster/testing/lab.ts'
-import {
   allNodesIsolated,
   allViewsStale,
+  buildRebootVerdict,
   failedBackupTask,
   fiveNodes,
   onbootConfigs,
   pve3Isolated,
   stoppedGuest,
-  verdict,
-} from '../../src/core/cluster/testing/situations.ts'
+} from '../../src/core/cluster/testing/fixtures.ts'
+import {
+  buildGuestConfig,
+  buildReplicationJob,
+  guest,
+  NOW,
+  NOW_S,
+  storage,
+  type TestClusterSpec,
+  task,
+  timedReading,
+} from '../../src/core/cluster/testing/lab.ts'
 
 /** Examples of every form that an alert's subject can have, by the kind of subject. */
 export const SUBJECTS: Readonly<Record<string, readonly string[]>> = {
@@ -52,9 +52,11 @@ export const SITUATIONS: Readonly<Record<string, readonly [TestClusterSpec, Exte
   'no node has quorum': [{ specs: allNodesIsolated }],
   'no node reports': [{ specs: allViewsStale }],
   'one node does not report': [{ specs: { pve2: { ageS: 200 } } }],
-  'the QDevice is lost': [{ nodes: fiveNodes, view: { qdevice: read({ state: 'failed', words: 'failed' }) } }],
+  'the QDevice is lost': [{ nodes: fiveNodes, view: { qdevice: timedReading({ state: 'failed', words: 'failed' }) } }],
   'a guest is down': [{ guests: [stoppedGuest], configs: onbootConfigs }],
-  'a guest is locked': [{ guests: [guest(100, 'pve1', { lock: 'backup' })], configs: { 'qemu/100': config() } }],
+  'a guest is locked': [
+    { guests: [guest(100, 'pve1', { lock: 'backup' })], configs: { 'qemu/100': buildGuestConfig() } },
+  ],
   'a guest is tagged maintenance': [
     { guests: [guest(100, 'pve1', { tags: ['maintenance'] })], configs: onbootConfigs },
   ],
@@ -71,21 +73,21 @@ export const SITUATIONS: Readonly<Record<string, readonly [TestClusterSpec, Exte
     {
       guests,
       view: {
-        backups: read({
+        backups: timedReading({
           jobs: [{ id: 'b', enabled: true }],
           notBackedUp: [{ id: 'qemu/100', vmid: 100, name: 'g100' }],
         }),
       },
     },
   ],
-  'a replication fails': [{ replication: [job('100-0', 'pve1', { failures: 2, error: 'no route' })] }],
-  'a replication is overdue': [{ replication: [job('100-0', 'pve1', { lastSyncS: NOW_S - 4000 })] }],
+  'a replication fails': [{ replication: [buildReplicationJob('100-0', 'pve1', { failures: 2, error: 'no route' })] }],
+  'a replication is overdue': [{ replication: [buildReplicationJob('100-0', 'pve1', { lastSyncS: NOW_S - 4000 })] }],
   'HA gives up': [{ guests, ha: { services: [service('error')] } }],
   'HA fences': [{ guests, ha: { services: [service('fence')], nodeStates: { pve1: 'fence' } } }],
-  'a node is about to be reset': [{}, { fences: { pve1: { at: NOW, sentence: 'Its watchdog expires.' } } }],
-  'a node has rebooted': [{}, { reboots: { pve1: { at: NOW, verdict: verdict('unknown') } } }],
+  'a node is about to be reset': [{}, { imminentFences: { pve1: { at: NOW, sentence: 'Its watchdog expires.' } } }],
+  'a node has rebooted': [{}, { reboots: { pve1: { at: NOW, verdict: buildRebootVerdict('unknown') } } }],
   'a certificate expires': [
-    { nodes: ['pve1'], view: { certificates: read([{ file: 'pve-ssl.pem', notAfterS: NOW_S + 86_400 }]) } },
+    { nodes: ['pve1'], view: { certificates: timedReading([{ file: 'pve-ssl.pem', notAfterS: NOW_S + 86_400 }]) } },
   ],
   'the token is refused': [
     { nodes: ['pve1'], view: { errors: { tasks: { at: NOW, code: 'forbidden', sentence: 'Refused.' } } } },

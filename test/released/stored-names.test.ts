@@ -3,10 +3,10 @@ import { join } from 'node:path'
 import { DatabaseSync } from 'node:sqlite'
 import { gunzipSync } from 'node:zlib'
 import { expect, onTestFinished, test, vi } from 'vitest'
-import { parseSituation } from '../../src/api/situation.ts'
+import { parseStateSnapshot } from '../../src/api/state-snapshot.ts'
 import { type Log, logEvent } from '../../src/app/log.ts'
 import { diffAgainstEtcdRows, nextBatch, sharedRows } from '../../src/core/pair/rows.ts'
-import { toExportedSituation } from '../../src/core/plan/situation.ts'
+import { toExportedSituation } from '../../src/core/plan/snapshot.ts'
 import { EMPTY_SNAPSHOT, initialState } from '../../src/core/state/initial.ts'
 import type { Change } from '../../src/core/state/types.ts'
 import { POLICY } from '../../src/engine/testing/fakes.ts'
@@ -14,35 +14,35 @@ import { openBreadcrumbFolder } from '../../src/store/breadcrumbs.ts'
 import { JournalWithReserve } from '../../src/store/order-reserve.ts'
 import { rowValidationError } from '../../src/store/rows.ts'
 import {
-  breadcrumb,
+  createStoreTempDirectory,
   openOrFail,
-  operation,
   removeDirectory,
-  request,
+  sampleBreadcrumb,
   sampleEvent,
-  temporaryDirectory,
+  samplePowerOperation,
+  samplePowerRequest,
   timestampAt,
 } from '../../src/store/samples.ts'
-import { stateFile } from '../../src/store/state-directory.ts'
+import { stateFilePath } from '../../src/store/state-directory.ts'
 
 const NOW = timestampAt(0)
 const EMPTY_STATE = initialState(EMPTY_SNAPSHOT, POLICY, NOW)
-const ROWS = { requests: { c1: request }, operations: { i1: operation } }
+const ROWS = { requests: { c1: samplePowerRequest }, operations: { i1: samplePowerOperation } }
 const CHANGES: Change[] = [
-  { collection: 'requests', key: 'c1', value: request },
-  { collection: 'operations', key: 'i1', value: operation },
+  { collection: 'requests', key: 'c1', value: samplePowerRequest },
+  { collection: 'operations', key: 'i1', value: samplePowerOperation },
 ]
-const { request: claim, outlets: legs, evidence: basis, phase: barrier, ...otherFields } = operation
+const { request: claim, outlets: legs, evidence: basis, phase: barrier, ...otherFields } = samplePowerOperation
 const STORED_OPERATION = { ...otherFields, claim, legs, basis, barrier }
 
 function createDirectory(): string {
-  const directory = temporaryDirectory()
+  const directory = createStoreTempDirectory()
   onTestFinished(() => removeDirectory(directory))
   return directory
 }
 
 function query(directory: string, sql: string) {
-  const database = new DatabaseSync(stateFile(directory))
+  const database = new DatabaseSync(stateFilePath(directory))
   try {
     return database.prepare(sql).all()
   } finally {
@@ -57,7 +57,7 @@ test('SQLite has the released names, and deletes rows by them', () => {
   first.close()
   const rows = query(directory, 'select collection, value from entity order by collection')
   expect(rows.map(({ collection, value }) => [collection, JSON.parse(String(value))])).toEqual([
-    ['claims', request],
+    ['claims', samplePowerRequest],
     ['intents', STORED_OPERATION],
   ])
   expect(query(directory, 'select intent from event')).toEqual([{ intent: 'i1' }])
@@ -87,20 +87,20 @@ test('the reserve has the released names', () => {
   const directory = createDirectory()
   const store = openOrFail(directory)
   onTestFinished(() => store.close())
-  expect(new JournalWithReserve(store, directory).reserve(CHANGES)).toEqual({ ok: true })
+  expect(new JournalWithReserve(store, directory).commitToReserve(CHANGES)).toEqual({ ok: true })
   const file = readFileSync(join(directory, 'orders.reserve'))
   const slot = file.subarray(file.length / 2)
   expect(JSON.parse(gunzipSync(slot.subarray(4, 4 + slot.readUInt32BE())).toString()).rows).toEqual([
-    { collection: 'claims', key: 'c1', value: request },
+    { collection: 'claims', key: 'c1', value: samplePowerRequest },
     { collection: 'intents', key: 'i1', value: STORED_OPERATION },
   ])
   expect(new JournalWithReserve(store, directory).load()).toEqual({ ...EMPTY_SNAPSHOT, ...ROWS })
 })
 
 test('etcd has the released names', () => {
-  const stored = { 'rows/claims/c1': request, 'rows/intents/i1': STORED_OPERATION }
+  const stored = { 'rows/claims/c1': samplePowerRequest, 'rows/intents/i1': STORED_OPERATION }
   expect(Object.fromEntries(sharedRows({ ...EMPTY_STATE, ...ROWS }))).toEqual(stored)
-  const withUnknownCollection = { ...stored, 'rows/operations/i2': operation }
+  const withUnknownCollection = { ...stored, 'rows/operations/i2': samplePowerOperation }
   const entries = new Map(Object.entries(withUnknownCollection).map(([path, row]) => [path, JSON.stringify(row)]))
   expect(diffAgainstEtcdRows(EMPTY_STATE, entries, new Map(), JSON.parse, rowValidationError)).toEqual({
     changes: CHANGES,
@@ -114,22 +114,25 @@ test('power operations are still written to etcd last', () => {
 })
 
 test('a breadcrumb has the released names', () => {
-  const { operation: intent, ...rest } = breadcrumb()
+  const { operation: intent, ...rest } = sampleBreadcrumb()
   const written = openBreadcrumbFolder(createDirectory())
-  written.put(breadcrumb())
+  written.put(sampleBreadcrumb())
   const files = readdirSync(written.folder).map((name) => readFileSync(join(written.folder, name), 'utf8'))
   expect(files).toEqual([`${JSON.stringify({ intent, ...rest })}\n`])
 
   const released = openBreadcrumbFolder(createDirectory())
   mkdirSync(released.folder)
   writeFileSync(join(released.folder, 'i-i1.0.json'), JSON.stringify({ intent, ...rest }))
-  expect(released.list()).toEqual({ marks: [breadcrumb()], unreadable: [] })
+  expect(released.list()).toEqual({ breadcrumbs: [sampleBreadcrumb()], unreadable: [] })
 })
 
 test('a state export has the released names', () => {
   const exported = JSON.parse(JSON.stringify(toExportedSituation({ ...EMPTY_STATE, ...ROWS }, NOW)))
-  expect([exported.state.claims, exported.state.intents]).toEqual([{ c1: request }, { i1: STORED_OPERATION }])
-  expect(parseSituation(exported)).toMatchObject({ situation: { state: ROWS } })
+  expect([exported.state.claims, exported.state.intents]).toEqual([
+    { c1: samplePowerRequest },
+    { i1: STORED_OPERATION },
+  ])
+  expect(parseStateSnapshot(exported)).toMatchObject({ snapshot: { state: ROWS } })
 })
 
 test('the log has the released names', () => {

@@ -3,12 +3,14 @@ import { cpSync, mkdtempSync, readFileSync, rmSync, writeFileSync } from 'node:f
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { expect, test } from 'vitest'
-import { CONTRACT_TEST_FILE, DEEP_TEST_FILES, needsPeers, testFiles } from '../../scripts/test/suites.ts'
+import { CONTRACT_TEST_FILE, DEEP_TEST_FILES, listTestFiles, needsPeers } from '../../scripts/test/suites.ts'
 
 const root = join(import.meta.dirname, '../..')
 
 test('every test file is in the quick or the system suite, and only the driver contracts are in both', () => {
-  expect([...testFiles('quick'), ...testFiles('system')].sort()).toEqual([...testFiles(), CONTRACT_TEST_FILE].sort())
+  expect([...listTestFiles('quick'), ...listTestFiles('system')].sort()).toEqual(
+    [...listTestFiles(), CONTRACT_TEST_FILE].sort(),
+  )
 })
 
 test('a file needs test peers if it, or test code that it imports, looks for one', () => {

@@ -3,10 +3,10 @@ import { once } from 'node:events'
 import type { AddressInfo } from 'node:net'
 import { createServer, getCACertificates, setDefaultCACertificates } from 'node:tls'
 import { afterAll, expect, onTestFinished, test } from 'vitest'
-import { findNodeEndpoint } from '../../src/app/setup/cluster-survey.ts'
+import { findNodeEndpoint } from '../../src/app/setup/cluster-discovery.ts'
 import { LAB_CERTIFICATE, LAB_KEY } from '../../src/lab/servers/certificate.ts'
 import { issueCertificate } from '../../src/lab/servers/x509.ts'
-import { claimNetwork } from '../../src/lab/testing/network.ts'
+import { reserveSubnet } from '../../src/lab/testing/network.ts'
 import { selfSigned } from '../sockets/certificate.ts'
 import { SetupSite } from './site.ts'
 
@@ -22,14 +22,14 @@ const publiclySigned = (name: string) =>
     publicKey: createPublicKey(LAB_KEY),
     issuer: { name: 'Public authority' },
     issuerKey: createPrivateKey(authority.key),
-    validFor: [name],
+    subjectAltNames: [name],
     isAuthority: false,
     fromMs: Date.UTC(2020, 0),
     untilMs: Date.UTC(2049, 0),
   })
 
 test('a publicly signed node needs no confirmation and is not pinned, while the others use the cluster’s CA', async () => {
-  const network = await claimNetwork()
+  const network = await reserveSubnet()
   const site = await SetupSite.open({
     network,
     proxmox: { customCertificates: { pve1: publiclySigned(`${network}.105`) } },
@@ -48,7 +48,7 @@ test('a node with a certificate from ACME is reached by its name, but only if th
   const find = (fingerprint: string) =>
     findNodeEndpoint(
       { name: 'pve2', ip: '127.0.0.1', online: true, local: false },
-      { ca: LAB_CERTIFICATE, served: { fingerprint, names: ['localhost'], isCustom: true } },
+      { ca: LAB_CERTIFICATE, servedCertificate: { fingerprint, names: ['localhost'], isCustom: true } },
       { url: `https://127.0.0.2:${port}` },
     )
   expect(await find(new X509Certificate(cert).fingerprint256)).toEqual({

@@ -140,7 +140,7 @@ describe('connecting a cluster', () => {
 
   test('the node that has an address of this machine is marked, so that it is never power-cycled', async () => {
     const site = await SetupSite.open()
-    site.surroundings = { machine: { ownAddresses: [site.address('pve2')] }, networks: [] }
+    site.environment = { machine: { ownAddresses: [site.address('pve2')] }, networks: [] }
     expect((await site.setup('proxmox', site.asRoot())).output).toContain('The watchdog runs on pve2.')
     expect(names(site.written().hosts.filter((host: { runsHere?: true }) => host.runsHere))).toEqual(['pve2'])
   })

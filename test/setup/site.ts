@@ -6,15 +6,15 @@ import { onTestFinished } from 'vitest'
 import { parse } from 'yaml'
 import { loadConfiguration } from '../../src/app/configuration/load.ts'
 import { checkCluster } from '../../src/app/proxmox/check.ts'
-import { configuredClusters } from '../../src/app/proxmox/configured.ts'
+import { configuredClusters } from '../../src/app/proxmox/configured-clusters.ts'
 import { SystemClock } from '../../src/app/system-clock.ts'
 import { NULL_CLI } from '../../src/cli/reference.ts'
 import type { Choice, Prompts } from '../../src/cli/setup/dialogue.ts'
-import type { SetupOptions, Step } from '../../src/cli/setup/options.ts'
+import type { SetupOptions, SetupStep } from '../../src/cli/setup/options.ts'
 import { runSetup } from '../../src/cli/setup/run.ts'
-import type { Surroundings } from '../../src/cli/setup/session.ts'
+import type { SetupEnvironment } from '../../src/cli/setup/session.ts'
 import { LAB_ROOT, type Lab, type LabOptions, startLab } from '../../src/lab/servers/index.ts'
-import { claimNetwork } from '../../src/lab/testing/network.ts'
+import { reserveSubnet } from '../../src/lab/testing/network.ts'
 import { homeLabWithUps } from '../../src/lab/world/index.ts'
 
 /** The answers that press Enter and Ctrl-C. */
@@ -29,7 +29,7 @@ export class SetupSite {
   readonly network: string
   readonly folder = mkdtempSync(join(tmpdir(), 'watchdog-setup-'))
   readonly file = join(this.folder, 'config.yaml')
-  surroundings: Surroundings = { machine: {}, networks: [] }
+  environment: SetupEnvironment = { machine: {}, networks: [] }
 
   private constructor(lab: Lab, network: string) {
     this.lab = lab
@@ -37,8 +37,12 @@ export class SetupSite {
   }
 
   static async open(options: Partial<LabOptions> = {}): Promise<SetupSite> {
-    const network = options.network ?? (await claimNetwork())
-    const proxmox = { nodeCertificates: true, delays: { refusedLoginMs: 0, unreachableMs: 0 }, ...options.proxmox }
+    const network = options.network ?? (await reserveSubnet())
+    const proxmox = {
+      nodeCertificates: true,
+      delays: { loginFailureDelayMs: 0, unreachableNodeDelayMs: 0 },
+      ...options.proxmox,
+    }
     const site = new SetupSite(await startLab({ spec: homeLabWithUps(), network, ...options, proxmox }), network)
     onTestFinished(async () => {
       await site.lab.stop()
@@ -56,7 +60,7 @@ export class SetupSite {
   }
 
   fingerprint(host = 'pve1'): string {
-    return new X509Certificate(this.lab.proxmox().certificateOf(host)).fingerprint256
+    return new X509Certificate(this.lab.proxmox().getCertificate(host)).fingerprint256
   }
 
   /** Writes a file for an option such as `--password-file`. */
@@ -103,7 +107,7 @@ export class SetupSite {
   }
 
   /** Runs `setup`. With `script` it has a terminal, and must ask exactly these questions in this order. */
-  async setup(step: Step | 'act' | undefined, options: SetupOptions, script?: readonly Exchange[]) {
+  async setup(step: SetupStep | 'act' | undefined, options: SetupOptions, script?: readonly Exchange[]) {
     let output = ''
     const print = (text: string) => {
       output += `${text}\n`
@@ -126,7 +130,7 @@ export class SetupSite {
     }
     const terminal = { ...NULL_CLI.terminal, out: print, raw: print, err: print }
     const cli = { ...NULL_CLI, env: {}, terminal, globals: () => ({ config: this.file }) }
-    const exit = await runSetup(cli, step, options, script && prompts, this.surroundings)
+    const exit = await runSetup(cli, step, options, script && prompts, this.environment)
     if (left.length > 0) throw new Error(`"${left[0]?.[0]}" was not asked:\n${output}`)
     return { exit, output }
   }

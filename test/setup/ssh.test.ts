@@ -4,7 +4,7 @@ import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { afterAll, expect, onTestFinished, test } from 'vitest'
 import type { Installation } from '../../src/app/setup/installation.ts'
-import { trySsh } from '../../src/app/setup/ssh-access.ts'
+import { testSshLogin } from '../../src/app/setup/ssh-access.ts'
 import { homeLab } from '../../src/lab/world/index.ts'
 import { until } from '../e2e/site/until.ts'
 import { sshdCommand, sshdMissing } from '../peers/sshd.ts'
@@ -70,7 +70,7 @@ test.skipIf(reason)(
       knownHostsFile: join(state, 'known_hosts'),
       addresses: { pve1: site.address() },
     }
-    const asService = async () => (await trySsh({ owner: NOBODY } as Installation, ssh, 'pve1')).ok
+    const asService = async () => (await testSshLogin({ owner: NOBODY } as Installation, ssh, 'pve1')).ok
     expect(await asService()).toBe(false)
     chownSync(keyFile, NOBODY.uid, NOBODY.gid)
     expect(await asService()).toBe(true)

@@ -1,7 +1,7 @@
 import { readFileSync, writeFileSync } from 'node:fs'
 import { join } from 'node:path'
 import { describe, expect, onTestFinished, test } from 'vitest'
-import { listAccounts } from '../../src/app/access/manage.ts'
+import { listAccounts } from '../../src/app/access/manage-accounts.ts'
 import { SystemClock } from '../../src/app/system-clock.ts'
 import { type ChannelEmulator, ChannelServer } from '../../src/lab/servers/channels/channel-server.ts'
 import { DiscordEmulator } from '../../src/lab/servers/channels/discord.ts'
@@ -30,7 +30,12 @@ describe('setup notifications', () => {
   test('a channel is kept only if its test message arrived, and the heartbeat is tried at once', async () => {
     const site = await connected()
     const [discord, ntfy] = [new DiscordEmulator(), new NtfyEmulator()]
-    const healthchecks = new HealthchecksEmulator({ pingKey: '', bodyLimit: 100, saysOkAnyway: true, nowMs: Date.now })
+    const healthchecks = new HealthchecksEmulator({
+      pingKey: '',
+      bodyLimit: 100,
+      returnsOkOnError: true,
+      nowMs: Date.now,
+    })
     const check = healthchecks.addCheck('01234567-89ab-cdef-0123-456789abcdef', 'watchdog')
     const [webhook, pings] = [(await serve(discord)) + discord.path, `${await serve(healthchecks)}/ping/`]
     const { exit, output } = await site.setup('notifications', {}, [
@@ -117,7 +122,7 @@ describe('setup power', () => {
       mdns: { address, port: 5353 },
       waitMs: 1_000,
     }
-    site.surroundings = { machine: {}, networks: [network] }
+    site.environment = { machine: {}, networks: [network] }
     const other = `powerDevices: [{ name: old, driver: tasmota, address: ${site.network}.99 }]\n`
     writeFileSync(
       site.file,
@@ -171,8 +176,8 @@ describe('setup ups', () => {
   test('a UPS gets its hosts and stages, and the token gets the privileges to shut them down', async () => {
     const site = await connected()
     const { address, port } = site.lab.state().upsd!
-    site.surroundings = {
-      ...site.surroundings,
+    site.environment = {
+      ...site.environment,
       macAddresses: () => new Map([[site.address('pve2'), 'bc:24:11:00:00:02']]),
     }
     const unit = (password: string): Exchange[] => [

@@ -49,7 +49,7 @@ export const ALERT_MUTANTS: readonly Mutant[] = [
     name: 'a host that is off on request raises an alert',
     edits: edit(
       'power/managed-elsewhere.ts',
-      'return (takenBy !== undefined && isTakenOver(host, takenBy)) ||',
+      'return (takenBy !== undefined && isHostTargeted(host, takenBy)) ||',
       'return false &&',
     ),
     first: 'alerts: a host that is off',
@@ -141,7 +141,7 @@ export const ALERT_MUTANTS: readonly Mutant[] = [
   {
     name: 'the alert about an orphaned pending ON never resolves',
     edits: edit(
-      `${OWN}announce.ts`,
+      `${OWN}update-alerts.ts`,
       "if (input.kind === 'started') clearPreviousProcessAlerts(context)",
       'void clearPreviousProcessAlerts',
     ),
@@ -159,7 +159,7 @@ export const ALERT_MUTANTS: readonly Mutant[] = [
   {
     name: 'noted after its end',
     edits: edit(
-      `${OWN}announce.ts`,
+      `${OWN}update-alerts.ts`,
       '  if (notes !== undefined) append(incoming, notes)\n  if (steps !== undefined) append(incoming, steps.ended)\n',
       '  if (steps !== undefined) append(incoming, steps.ended)\n  if (notes !== undefined) append(incoming, notes)\n',
     ),
@@ -169,7 +169,7 @@ export const ALERT_MUTANTS: readonly Mutant[] = [
     name: 'a steady alert is never evaluated again',
     edits: edit(
       `${OWN}lifecycle.ts`,
-      'return isSame && !condition.isTouched(before, state, record.subject)',
+      'return isSame && !condition.hasInputChanged(before, state, record.subject)',
       'return isSame && condition !== undefined',
     ),
     first: 'alerts: an outage',

@@ -1,12 +1,12 @@
 import type { BuiltInAlertName } from '../../src/core/alert-catalog/table.ts'
 import type { AlertUpdate } from '../../src/core/alert-catalog/types.ts'
-import { fingerprintOf } from '../../src/core/alerts/fingerprint.ts'
+import { computeFingerprint } from '../../src/core/alerts/fingerprint.ts'
 import { BUILT_IN_ALERTS } from '../../src/core/checks/catalog.ts'
 import { type Command, outletKey, type PowerOperation } from '../../src/core/state/features/power.ts'
-import { feedsOf } from '../../src/core/state/initial.ts'
+import { getClusterFeeds } from '../../src/core/state/initial.ts'
 import type { HostPolicy } from '../../src/core/state/policy.ts'
 import type { Decision, State } from '../../src/core/state/types.ts'
-import { type At, elapsedMs, reached } from '../../src/core/time.ts'
+import { elapsedMs, type Instant, isReached } from '../../src/core/time.ts'
 import { findOutlet } from '../../src/lab/world/index.ts'
 import type { Ledger } from './ledger.ts'
 import { MINUTE, SECOND } from './setup.ts'
@@ -50,13 +50,13 @@ export class AlertSafety {
   }
 
   started(fate: Fate | undefined): void {
-    if (fate?.storeLost === true) this.#onDisk.clear()
+    if (fate?.stateLossReason === true) this.#onDisk.clear()
     this.firing = new Map(this.#onDisk)
     this.#excusedMs.clear()
     this.#overdueSinceMs.clear()
   }
 
-  decided(before: State, decision: Decision, after: State, now: At): void {
+  decided(before: State, decision: Decision, after: State, now: Instant): void {
     if (decision.incoming.length > 0) {
       this.#inOrder(decision)
       for (const each of decision.incoming) if (each.kind === 'alert') this.#take(each)
@@ -86,7 +86,7 @@ export class AlertSafety {
    * Reports whether a long hold is accounted for: its alert fires, or the host was recently down for a legitimate
    * reason.
    */
-  knowsHold(host: string, now: At): boolean {
+  knowsHold(host: string, now: Instant): boolean {
     const excusedMs = this.#excusedMs.get(host) ?? Number.NEGATIVE_INFINITY
     return this.fires('ProxmoxRecoveryHeld', host) || now.monoMs - excusedMs < 2 * this.#sim.policy.intervalMs
   }
@@ -106,7 +106,7 @@ export class AlertSafety {
     const { fingerprint, labels, status, startsMs, annotations } = update
     const name = labels.alertname as BuiltInAlertName
     const what = `${name} (${annotations.summary})`
-    if (fingerprint !== fingerprintOf(labels) || BUILT_IN_ALERTS[name].severity !== labels.severity)
+    if (fingerprint !== computeFingerprint(labels) || BUILT_IN_ALERTS[name].severity !== labels.severity)
       this.#fail(`${what} is not what its labels say`)
     if (isDisabled(this.#sim, name) && status !== 'resolved') this.#fail(`${what} is disabled`)
     const known = this.firing.get(fingerprint)
@@ -150,7 +150,7 @@ export class AlertSafety {
     if (records.length !== this.firing.size) this.#fail('an alert fires that the core has forgotten')
   }
 
-  #hostsAreReported(after: State, now: At): void {
+  #hostsAreReported(after: State, now: Instant): void {
     const { policy } = this.#sim
     for (const host of policy.hosts) {
       if (isInHands(after, host)) {
@@ -169,11 +169,11 @@ export class AlertSafety {
   }
 
   /** Checks that the most urgent alert fires for an outlet that the watchdog has left off past its deadline. */
-  #overdueIsReported(after: State, now: At): void {
+  #overdueIsReported(after: State, now: Instant): void {
     for (const operation of Object.values(after.operations)) {
       const { id, target, phase, mustBeOnBy, onFailureReported } = operation
       const turningOn = phase === 'all-on' || phase === 'stuck'
-      const overdue = turningOn && mustBeOnBy !== undefined && reached(mustBeOnBy, now) && this.#hasOff(operation)
+      const overdue = turningOn && mustBeOnBy !== undefined && isReached(mustBeOnBy, now) && this.#hasOff(operation)
       if (!overdue) this.#overdueSinceMs.delete(id)
       else if (!this.#overdueSinceMs.has(id)) this.#overdueSinceMs.set(id, now.monoMs)
       const sinceMs = this.#overdueSinceMs.get(id) ?? now.monoMs
@@ -234,15 +234,15 @@ function isInHands(state: State, host: HostPolicy): boolean {
 /**
  * Reports whether the host stopped cleanly and recently: within its boot grace for a reboot, or an hour for a shutdown.
  */
-function isStoppedInOrder(state: State, host: HostPolicy, now: At): boolean {
-  const stop = feedsOf(state).peers[host.cluster]?.cleanStops[host.name]
+function isStoppedInOrder(state: State, host: HostPolicy, now: Instant): boolean {
+  const stop = getClusterFeeds(state).peers[host.cluster]?.cleanStops[host.name]
   if (stop === undefined) return false
   return elapsedMs(stop.at, now) < (stop.kind === 'rebooting' ? host.bootGraceMs : 60 * MINUTE)
 }
 
-function isDownByUs(state: State, host: HostPolicy, now: At): boolean {
+function isDownByUs(state: State, host: HostPolicy, now: Instant): boolean {
   const grace = state.hosts[host.name]?.bootGraceUntil
-  if (grace !== undefined && !reached(grace, now)) return true
+  if (grace !== undefined && !isReached(grace, now)) return true
   return Object.values(state.operations).some(
     ({ target, phase, outlets }) =>
       phase !== 'checking' && (target === host.name || outlets.some(({ ref }) => isOutletOf(outletKey(ref), host))),

@@ -126,7 +126,7 @@ const order: fc.Arbitrary<Fault> = fc.record({ kind: fc.constant('order' as cons
 const kinds: MishapKind[] = ['lost', 'late', 'doubled', 'not-applied', 'unread', 'misread', 'refused', 'other-identity']
 const mishap: fc.Arbitrary<Fault> = fc.record({
   kind: fc.constant('mishap' as const),
-  mishap: fc
+  fault: fc
     .record({
       kind: fc.constantFrom(...kinds),
       op: fc.constantFrom(...(['identify', 'read', 'arm', 'disarm', 'off', 'on', 'off', 'on'] as const)),
@@ -141,8 +141,8 @@ const fate: fc.Arbitrary<Fate> = fc.record(
   {
     downMs: fc.integer({ min: 500, max: 200_000 }),
     reboots: fc.boolean(),
-    wallErrorMs: fc.constantFrom(0, -Date.UTC(2025, 5, 1), 3_600_000, -3_600_000),
-    storeLost: fc.constantFrom(false, false, false, true),
+    wallClockOffsetMs: fc.constantFrom(0, -Date.UTC(2025, 5, 1), 3_600_000, -3_600_000),
+    stateLossReason: fc.constantFrom(false, false, false, true),
   },
   { requiredKeys: ['downMs'] },
 )

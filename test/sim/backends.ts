@@ -1,11 +1,11 @@
 import {
-  act,
+  applyLabAction,
   armTimer,
   clearTimers,
   findHost,
   findStrip,
   isStripReachable,
-  type RelayDelivery,
+  type RelayCommandOptions,
   sendRelayCommand,
   type World,
 } from '../../src/lab/world/index.ts'
@@ -18,7 +18,7 @@ export interface Backend {
   deviceId(): string
   outlets(): readonly string[]
   see(outlet: string): Seen | undefined
-  turn(outlet: string, on: boolean, delivery: RelayDelivery): void
+  turn(outlet: string, on: boolean, delivery: RelayCommandOptions): void
   /** Arms the timer. Returns false if the device has none. */
   arm(outlet: string, seconds: number): boolean
   disarm(outlet: string): boolean
@@ -61,13 +61,13 @@ export function bmcBackend(world: World, name: string): Backend {
   const host = findHost(world, name)
   if (host === undefined) throw new RangeError(`no host ${name}`)
   return {
-    reachable: () => host.powered && !world.watcherIsolated,
+    reachable: () => host.powered && !world.isWatchdogIsolated,
     deviceId: () => `BMC-${name}`,
     outlets: () => [''],
     see: () => ({ state: host.state === 'off' || host.state === 'standby' ? 'off' : 'on' }),
     turn(_outlet, on, delivery) {
       if (delivery.applies === false) return
-      act(world, { kind: on ? 'press-power-button' : 'hold-power-button', host: name })
+      applyLabAction(world, { kind: on ? 'press-power-button' : 'hold-power-button', host: name })
     },
     arm: () => false,
     disarm: () => false,

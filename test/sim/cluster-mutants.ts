@@ -26,7 +26,7 @@ export const CLUSTER_MUTANTS: readonly Mutant[] = [
   {
     name: 'the first view is enough, whatever the others say',
     edits: [
-      ...edit('cluster/feeds.ts', 'viewsDisagree: doubt,', 'viewsDisagree: undefined,'),
+      ...edit('cluster/peer-view.ts', 'viewsDisagree: doubt,', 'viewsDisagree: undefined,'),
       ...edit('cluster/peer-reports.ts', 'seenBy: heard.filter(', 'seenBy: heard.slice(0, 1).filter('),
     ],
     first: 'cluster: a stale view from',
@@ -34,7 +34,7 @@ export const CLUSTER_MUTANTS: readonly Mutant[] = [
   {
     name: 'HA that deals with a dead node holds the node itself',
     edits: edit(
-      'cluster/feeds.ts',
+      'cluster/peer-view.ts',
       'fencedNodes: toHosts(fenced),',
       'fencedNodes: toHosts(fenced.slice(fenced.length)),',
     ),
@@ -42,20 +42,24 @@ export const CLUSTER_MUTANTS: readonly Mutant[] = [
   },
   {
     name: 'unavailable storage is ignored',
-    edits: edit('cluster/feeds.ts', 'storageTrouble: blockingStorageProblem(model),', 'storageTrouble: undefined,'),
+    edits: edit(
+      'cluster/peer-view.ts',
+      'storageTrouble: findBlockingStorageProblem(model),',
+      'storageTrouble: undefined,',
+    ),
     first: 'cluster: a shared storage',
   },
   {
     name: 'a clean stop is forgotten with the node',
-    edits: edit('cluster/feeds.ts', '!there.has(node)))', 'there.has(node)))'),
+    edits: edit('cluster/peer-view.ts', '!there.has(node)))', 'there.has(node)))'),
     first: 'cluster: a node that was',
   },
   {
     name: 'the shutdown before a reboot counts as maintenance indefinitely',
     edits: edit(
-      'cluster/judge-nodes.ts',
-      'maintenanceWanted === undefined || isThere === true',
-      'maintenanceWanted === undefined || isThere !== undefined',
+      'cluster/node-models.ts',
+      'maintenanceWanted === undefined || isPresent === true',
+      'maintenanceWanted === undefined || isPresent !== undefined',
     ),
     first: 'cluster: a reboot with the policy to migrate',
   },

@@ -1,9 +1,9 @@
 import { completedCleanStops, updateCleanStopIndicators } from '../../src/core/cluster/clean-stops.ts'
-import { peersViewFromModel } from '../../src/core/cluster/feeds.ts'
 import { buildClusterModel } from '../../src/core/cluster/model.ts'
+import { buildPeerViewFromModel } from '../../src/core/cluster/peer-view.ts'
 import { decide } from '../../src/core/decide.ts'
 import { hasOutletsToRestore } from '../../src/core/restart.ts'
-import { apply, snapshotOf } from '../../src/core/state/apply.ts'
+import { applyChanges, toDurableSnapshot } from '../../src/core/state/apply.ts'
 import { initialState } from '../../src/core/state/initial.ts'
 import { stepUpdates } from '../../src/core/updates/step.ts'
 
@@ -11,8 +11,8 @@ import { stepUpdates } from '../../src/core/updates/step.ts'
 export type Core = {
   readonly decide: typeof decide
   readonly stepUpdates: typeof stepUpdates
-  readonly apply: typeof apply
-  readonly snapshotOf: typeof snapshotOf
+  readonly apply: typeof applyChanges
+  readonly snapshotOf: typeof toDurableSnapshot
   readonly initialState: typeof initialState
   readonly owesPower: typeof hasOutletsToRestore
   /** The functions that evaluate the views of a Proxmox cluster. */
@@ -21,14 +21,14 @@ export type Core = {
 
 export type ClusterCore = {
   readonly judgeCluster: typeof buildClusterModel
-  readonly peersOf: typeof peersViewFromModel
+  readonly peersOf: typeof buildPeerViewFromModel
   readonly watchStops: typeof updateCleanStopIndicators
   readonly goneCleanly: typeof completedCleanStops
 }
 
 const realCluster: ClusterCore = {
   judgeCluster: buildClusterModel,
-  peersOf: peersViewFromModel,
+  peersOf: buildPeerViewFromModel,
   watchStops: updateCleanStopIndicators,
   goneCleanly: completedCleanStops,
 }
@@ -36,8 +36,8 @@ const realCluster: ClusterCore = {
 export const realCore: Core = {
   decide,
   stepUpdates,
-  apply,
-  snapshotOf,
+  apply: applyChanges,
+  snapshotOf: toDurableSnapshot,
   initialState,
   owesPower: hasOutletsToRestore,
   cluster: realCluster,

@@ -1,6 +1,6 @@
-import type { Command, CommandResult, PowerOperation, Reading } from '../../src/core/state/features/power.ts'
+import type { Command, CommandResult, PowerOperation, TimedOutletReading } from '../../src/core/state/features/power.ts'
 import type { Input } from '../../src/core/state/types.ts'
-import { type At, reached } from '../../src/core/time.ts'
+import { type Instant, isReached } from '../../src/core/time.ts'
 import type { Backend } from './backends.ts'
 import type { Mishap, Mishaps } from './mishaps.ts'
 import { SLOWEST_MS } from './setup.ts'
@@ -12,7 +12,7 @@ const STEP_MS = 100
 /** The services that a device queue needs from its process. */
 export type Around = {
   readonly mishaps: Mishaps
-  now(): At
+  now(): Instant
   /** Runs `run` after `ms`, unless the process dies. */
   after(ms: number, run: () => void): void
   /** Runs `run` after `ms` even if the process dies, because a sent command cannot be recalled. */
@@ -80,24 +80,24 @@ export class DeviceQueue {
         return { kind: 'device-failed', device, code: 'unreachable', sentence: `${device} is not responding.` }
       })
     }
-    const readings: Record<string, Reading> = {}
+    const readings: Record<string, TimedOutletReading> = {}
     for (const outlet of this.#backend.outlets()) readings[outlet] = this.#reading(outlet)
     const identity = { deviceId: this.#backend.deviceId(), model: 'SIM' }
     this.#done(
       LATENCY_MS,
-      () => ({ kind: 'device-read', device, identity, readings, areAll: true }),
+      () => ({ kind: 'device-read', device, identity, readings, coversAllOutlets: true }),
       this.#around.pollDelayMs,
     )
   }
 
-  #reading(outlet: string): Reading {
+  #reading(outlet: string): TimedOutletReading {
     const seen = this.#backend.see(outlet)
     return { ...(seen ?? { state: 'unknown' as const }), at: this.#around.now() }
   }
 
   #run(command: Command): void {
     const expires = command.op === 'off' || command.op === 'arm'
-    if (expires && reached(command.sendBefore, this.#around.now())) {
+    if (expires && isReached(command.sendBefore, this.#around.now())) {
       return this.#answer(command, 0, {
         outcome: 'not-sent',
         code: 'expired',
@@ -191,8 +191,8 @@ export class DeviceQueue {
     if (mishap?.kind === 'lost' || mishap?.kind === 'late') return this.#timeout(command)
     const { outlet } = command.ref
     const honest = this.#reading(outlet)
-    const reading: Reading = mishap?.kind === 'misread' ? { state: 'off', at: honest.at } : honest
-    const unread: Reading = { state: 'unknown', at: honest.at }
+    const reading: TimedOutletReading = mishap?.kind === 'misread' ? { state: 'off', at: honest.at } : honest
+    const unread: TimedOutletReading = { state: 'unknown', at: honest.at }
     const deviceId = mishap?.kind === 'other-identity' ? 'ID-STRANGER' : this.#backend.deviceId()
     this.#answer(command, LATENCY_MS, {
       outcome: 'ok',

@@ -9,7 +9,7 @@ import type { CrashPlan, Fate } from './watch.ts'
 export type Fault =
   | { readonly kind: 'world'; readonly atS: number; readonly action: Action }
   | { readonly kind: 'order'; readonly atS: number; readonly order: OperatorRequest }
-  | { readonly kind: 'mishap'; readonly mishap: Mishap }
+  | { readonly kind: 'mishap'; readonly fault: Mishap }
   | { readonly kind: 'crash'; readonly atS: number; readonly fate: Fate }
   | { readonly kind: 'crash-at'; readonly plan: CrashPlan }
   | { readonly kind: 'stop'; readonly atS: number; readonly fate: Fate }

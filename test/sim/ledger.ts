@@ -2,7 +2,7 @@ import { REFERENCE_PREFIX } from '../../src/core/evidence/observe.ts'
 import type { Evidence } from '../../src/core/state/features/evidence.ts'
 import type { HostPolicy, Policy } from '../../src/core/state/policy.ts'
 import type { Input } from '../../src/core/state/types.ts'
-import type { At } from '../../src/core/time.ts'
+import type { Instant } from '../../src/core/time.ts'
 
 export type Heard = {
   /** Monotonic time at which the newest answered probe was sent. */
@@ -36,9 +36,9 @@ export class Ledger {
   /** The time since which too many hosts of each cluster have not been alive. */
   stormSinceMs = new Map<string, number>()
   /** When the process was last known to be running. */
-  #lastInput: At | undefined
+  #lastInput: Instant | undefined
 
-  start(now: At): void {
+  start(now: Instant): void {
     this.#forget(now.monoMs)
     this.startedAtMs = now.monoMs
     this.#lastInput = now
@@ -51,7 +51,7 @@ export class Ledger {
     this.stormSinceMs.clear()
   }
 
-  event(input: Input, policy: Policy, now: At): void {
+  event(input: Input, policy: Policy, now: Instant): void {
     this.#notice(2 * policy.intervalMs, now)
     if (input.kind === 'configured') {
       for (const name of this.heard.keys())
@@ -65,7 +65,7 @@ export class Ledger {
    * Detects a suspension. Like the core, it records the time only periodically, so a slightly shorter gap can count
    * too.
    */
-  #notice(limitMs: number, now: At): void {
+  #notice(limitMs: number, now: Instant): void {
     const last = this.#lastInput ?? now
     const monoGap = now.monoMs - last.monoMs
     const gap = Math.max(monoGap, now.wallMs - last.wallMs - monoGap)

@@ -1,5 +1,5 @@
 import type { AlertUpdate } from '../../src/core/alert-catalog/types.ts'
-import { act, findStrip } from '../../src/lab/world/index.ts'
+import { applyLabAction, findStrip } from '../../src/lab/world/index.ts'
 import { healClusters, keptDown } from './cluster/heal-clusters.ts'
 import type { Safety } from './safety.ts'
 import { MINUTE, SECOND, type Setup } from './setup.ts'
@@ -45,35 +45,35 @@ function healWorld(sim: Simulation, setup: Setup): void {
   sim.crashes.forget()
   for (const kind of ['gateway-up', 'rejoin-watcher', 'mains-on'] as const) sim.act({ kind })
   for (const spec of setup.world.strips) {
-    act(sim.world, { kind: 'swap-identity', strip: spec.name, deviceId: spec.deviceId })
-    act(sim.world, { kind: 'strip-online', strip: spec.name })
+    applyLabAction(sim.world, { kind: 'swap-identity', strip: spec.name, deviceId: spec.deviceId })
+    applyLabAction(sim.world, { kind: 'strip-online', strip: spec.name })
     const strip = findStrip(sim.world, spec.name)
     for (const { strip: name, outlet, on, by: cause } of lastSwitchings(sim)) {
       // The watchdog must turn on what it turned off. A person turns on all other outlets.
       if (name === spec.name && !on && cause !== 'command' && strip !== undefined) {
-        act(sim.world, { kind: 'person-switches', strip: name, outlet, on: true })
+        applyLabAction(sim.world, { kind: 'person-switches', strip: name, outlet, on: true })
       }
     }
   }
   const unresponsive = new Set<string>()
   for (const host of sim.world.hosts) {
-    host.netCut = false
+    host.isNetworkDown = false
     host.failingBoots = 0
     host.bootMs = Math.min(host.bootMs, 60_000)
-    if (host.state === 'standby') act(sim.world, { kind: 'press-power-button', host: host.name })
+    if (host.state === 'standby') applyLabAction(sim.world, { kind: 'press-power-button', host: host.name })
     if (host.state !== 'hung' && host.state !== 'wedged') continue
     const mapped = setup.policy.hosts.some(({ name, levels }) => name === host.name && levels.length > 0)
     const guarded = host.name === 'nas' || host.state === 'wedged' || keptDown(sim, host.name)
     // One host per cluster stays dead, so that it can be recovered without a storm.
     if (mapped && !guarded && !unresponsive.has(host.cluster)) unresponsive.add(host.cluster)
-    else act(sim.world, { kind: 'heal', host: host.name })
+    else applyLabAction(sim.world, { kind: 'heal', host: host.name })
   }
 }
 
 /** The last switching of each outlet that was ever switched. */
 function lastSwitchings(sim: Simulation) {
-  const last = new Map<string, Simulation['world']['switchings'][number]>()
-  for (const each of sim.world.switchings) last.set(`${each.strip}/${each.outlet}`, each)
+  const last = new Map<string, Simulation['world']['relayChanges'][number]>()
+  for (const each of sim.world.relayChanges) last.set(`${each.strip}/${each.outlet}`, each)
   return last.values()
 }
 
@@ -96,11 +96,11 @@ function restore(sim: Simulation, setup: Setup, safety: Safety): void {
   for (const { key, manuallyOffSince } of Object.values(sim.state.outlets)) {
     if (manuallyOffSince === undefined || !safety.orderedOff.has(key)) continue
     const [strip = '', outlet] = key.split('/')
-    act(sim.world, { kind: 'person-switches', strip, outlet: Number(outlet), on: true })
+    applyLabAction(sim.world, { kind: 'person-switches', strip, outlet: Number(outlet), on: true })
   }
   for (const host of sim.world.hosts) {
     if (host.state === 'standby' && Object.keys(sim.state.operations).length === 0) {
-      act(sim.world, { kind: 'press-power-button', host: host.name })
+      applyLabAction(sim.world, { kind: 'press-power-button', host: host.name })
     }
   }
 }

@@ -1,4 +1,4 @@
-import type { At } from '../../src/core/time.ts'
+import type { Instant } from '../../src/core/time.ts'
 
 /** The clocks of the watchdog's machine, derived from the world's true time. */
 export class MachineClock {
@@ -13,7 +13,7 @@ export class MachineClock {
     this.wallOffsetMs = wallStartMs
   }
 
-  at(trueMs: number): At {
+  at(trueMs: number): Instant {
     return {
       wallMs: this.wallOffsetMs + trueMs,
       bootId: this.#bootId,
@@ -22,7 +22,7 @@ export class MachineClock {
   }
 
   /** Converts an instant on this boot's monotonic clock to true time. */
-  trueMs(at: At): number {
+  trueMs(at: Instant): number {
     return at.monoMs + this.#bootedAtMs + this.#suspendedMs
   }
 

@@ -34,13 +34,13 @@ export type Mishap = {
   readonly times?: number
 }
 
-type Pending = { readonly mishap: Mishap; skip: number; times: number }
+type Pending = { readonly fault: Mishap; skip: number; times: number }
 
 export class Mishaps {
   #pending: Pending[] = []
 
-  add(mishap: Mishap): void {
-    this.#pending.push({ mishap, skip: mishap.skip ?? 0, times: mishap.times ?? 1 })
+  add(fault: Mishap): void {
+    this.#pending.push({ fault, skip: fault.skip ?? 0, times: fault.times ?? 1 })
   }
 
   clear(): void {
@@ -50,15 +50,15 @@ export class Mishaps {
   take(device: string, op: CommandOp): Mishap | undefined {
     if (this.#pending.length === 0) return undefined
     for (const pending of this.#pending) {
-      const { mishap } = pending
-      if (mishap.op !== op || (mishap.device !== undefined && mishap.device !== device)) continue
+      const { fault } = pending
+      if (fault.op !== op || (fault.device !== undefined && fault.device !== device)) continue
       if (pending.skip > 0) {
         pending.skip -= 1
         continue
       }
       pending.times -= 1
       if (pending.times <= 0) this.#pending = this.#pending.filter((each) => each !== pending)
-      return mishap
+      return fault
     }
     return undefined
   }

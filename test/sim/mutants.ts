@@ -48,7 +48,7 @@ const KEPT: readonly Mutant[] = [
   },
   {
     name: 'mustBeOnBy is kept only in memory',
-    edits: edit('operations/checking.ts', '? { mustBeOnBy', '&& false ? { mustBeOnBy'),
+    edits: edit('operations/prechecks.ts', '? { mustBeOnBy', '&& false ? { mustBeOnBy'),
     first: 'a hung host',
   },
   {
@@ -69,7 +69,7 @@ const KEPT: readonly Mutant[] = [
       { file: 'power/requests.ts', from: ' || hasRunningCycle(draft.state, request.id)', to: '' },
       {
         file: 'power/arbiter.ts',
-        from: "endEarly(draft, operation, 'claim-ended', ",
+        from: "abortOperation(draft, operation, 'claim-ended', ",
         to: "draft.put('operations', operation.id, undefined) || (",
       },
     ],
@@ -88,7 +88,7 @@ const KEPT: readonly Mutant[] = [
     name: 'the final probe is skipped',
     edits: edit(
       'power/arbiter.ts',
-      '(isAutomatic || request.verifiesMapping === true || seemsDead(draft, request.target))',
+      '(isAutomatic || request.verifiesMapping === true || appearsDead(draft, request.target))',
       'request.verifiesMapping === true',
     ),
     first: 'a hung host',
@@ -105,7 +105,7 @@ const KEPT: readonly Mutant[] = [
   },
   {
     name: 'a host that came back is cut on an earlier request',
-    edits: edit('power/arbiter.ts', ' || seemsDead(draft, request.target))', ')'),
+    edits: edit('power/arbiter.ts', ' || appearsDead(draft, request.target))', ')'),
     first: 'a dead host keeps its power if',
   },
   {
@@ -137,7 +137,7 @@ const KEPT: readonly Mutant[] = [
     edits: [
       {
         file: 'operations/results.ts',
-        from: ' || leg?.command !== id || command.epoch !== metaOf(draft.state).epoch',
+        from: ' || leg?.command !== id || command.epoch !== getMeta(draft.state).epoch',
         to: ' || leg === undefined',
       },
       { file: 'restart.ts', from: "draft.put('commands', id, undefined)", to: 'void id' },
@@ -162,12 +162,12 @@ const KEPT: readonly Mutant[] = [
     name: 'the timer stays armed during a lasting OFF',
     edits: [
       {
-        file: 'operations/holding.ts',
+        file: 'operations/off-period.ts',
         from: "if (leg.timerArmed !== 'yes') continue",
         to: 'if (index >= 0) continue',
       },
       {
-        file: 'operations/holding.ts',
+        file: 'operations/off-period.ts',
         from: "timerArmed === 'yes' || command",
         to: 'timerArmed === undefined && command',
       },
@@ -177,7 +177,7 @@ const KEPT: readonly Mutant[] = [
   {
     name: 'the off hold uses the wall clock',
     edits: edit(
-      'operations/holding.ts',
+      'operations/off-period.ts',
       'if (allOffAt.bootId === draft.now.bootId) return full',
       "if (allOffAt.bootId === draft.now.bootId) return { ...full, bootId: 'wall' }",
     ),
@@ -206,7 +206,11 @@ const KEPT: readonly Mutant[] = [
   },
   {
     name: 'one good probe clears the lockout',
-    edits: edit('recovery/recover.ts', '  if (healthyMs < needMs) return draft.wakeIn(needMs - healthyMs)\n', ''),
+    edits: edit(
+      'recovery/recover.ts',
+      '  if (healthyMs < needMs) return draft.scheduleWakeIn(needMs - healthyMs)\n',
+      '',
+    ),
     first: 'five cycles',
   },
   {
@@ -247,7 +251,7 @@ const KEPT: readonly Mutant[] = [
     name: 'a confirmed OFF cannot land again',
     edits: edit(
       OFF,
-      'offMayLandUntil: later(draft.now, slowestCommandMsOf(draft, operation.outlets[index] as OutletProgress)),',
+      'offMayLandUntil: later(draft.now, getSlowestCommandMs(draft, operation.outlets[index] as OutletProgress)),',
       'offMayLandUntil: undefined,',
     ),
     first: 'a duplicated OFF that lands',
@@ -306,17 +310,21 @@ const KEPT: readonly Mutant[] = [
   },
   {
     name: 'a hold in 1970 lasts for ever',
-    edits: edit('operations/holding.ts', 'return byWall.monoMs < fromStart.monoMs ? byWall : fromStart', 'return full'),
+    edits: edit(
+      'operations/off-period.ts',
+      'return byWall.monoMs < fromStart.monoMs ? byWall : fromStart',
+      'return full',
+    ),
     first: 'after a reboot into 1970',
   },
   {
     name: 'an abandoned power operation is retried immediately',
-    edits: edit('recovery/recover.ts', '    if (leftMs > 0) return draft.wakeIn(leftMs)\n', ''),
+    edits: edit('recovery/recover.ts', '    if (leftMs > 0) return draft.scheduleWakeIn(leftMs)\n', ''),
     first: 'a power operation that is abandoned repeatedly',
   },
   {
     name: 'a hold is reported only the first time',
-    edits: edit('operations/checking.ts', '      heldTold: undefined,\n', ''),
+    edits: edit('operations/prechecks.ts', '      heldTold: undefined,\n', ''),
     first: 'paused: a second hold',
   },
   {

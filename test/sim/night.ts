@@ -38,7 +38,7 @@ function plan(sim: Simulation, setup: Setup, fault: Fault): void {
     case 'order':
       return sim.at(fault.atS * 1000, () => void sim.order(fault.order))
     case 'mishap':
-      return sim.mishap(fault.mishap)
+      return sim.fault(fault.fault)
     case 'crash':
       return sim.at(fault.atS * 1000, () => sim.crash(fault.fate))
     case 'crash-at':

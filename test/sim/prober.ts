@@ -1,8 +1,8 @@
 import { REFERENCE_PREFIX } from '../../src/core/evidence/observe.ts'
-import { memoized } from '../../src/core/state/derived.ts'
 import type { Evidence, ProbeOutcome } from '../../src/core/state/features/evidence.ts'
+import { memoizeByIdentity } from '../../src/core/state/memoize.ts'
 import type { Policy } from '../../src/core/state/policy.ts'
-import type { At } from '../../src/core/time.ts'
+import type { Instant } from '../../src/core/time.ts'
 import {
   findHost,
   type SimulatedProbeResult,
@@ -28,7 +28,7 @@ export function probe(
   only: readonly string[] | undefined,
   round: number,
   lies: readonly Lie[],
-  at: At,
+  at: Instant,
 ): Evidence[] {
   const evidence: Evidence[] = []
   for (const host of policy.hosts) {
@@ -47,7 +47,9 @@ export function probe(
 }
 
 /** The names are computed once, as in the daemon. */
-const referencesOf = memoized(({ references }: Policy) => references.map(({ name }) => `${REFERENCE_PREFIX}${name}`))
+const referencesOf = memoizeByIdentity(({ references }: Policy) =>
+  references.map(({ name }) => `${REFERENCE_PREFIX}${name}`),
+)
 
 function evidenceOf(
   host: string,
@@ -56,7 +58,7 @@ function evidenceOf(
   seen: SimulatedProbeResult,
   round: number,
   lies: readonly Lie[],
-  at: At,
+  at: Instant,
 ): Evidence {
   let { says, proves }: { says: ProbeOutcome; proves: Evidence['proves'] } = seen
   let noSuchName: boolean | undefined

@@ -3,11 +3,11 @@ import {
   type DeviceRef,
   outletKey,
   type PowerOperation,
-  type Reading,
+  type TimedOutletReading,
 } from '../../src/core/state/features/power.ts'
 import type { HostPolicy } from '../../src/core/state/policy.ts'
 import type { Decision, Input, State } from '../../src/core/state/types.ts'
-import type { At } from '../../src/core/time.ts'
+import type { Instant } from '../../src/core/time.ts'
 import { findOutlet } from '../../src/lab/world/index.ts'
 import { OFF_SEND_DEADLINE_MS } from '../../src/ports/power-device.ts'
 import { AlertSafety } from './alert-safety.ts'
@@ -19,7 +19,7 @@ import type { Fate, Watch } from './watch.ts'
 /** A safety rule was broken. The message names the rule and lists the preceding events. */
 export class Violation extends Error {}
 
-type Event = { readonly reading: Reading; readonly monoMs: number; readonly by: 'look' | Command['op'] }
+type Event = { readonly reading: TimedOutletReading; readonly monoMs: number; readonly by: 'look' | Command['op'] }
 
 /** What an outside observer knows about one operation. */
 type Operation = {
@@ -71,7 +71,7 @@ export class Safety implements Watch {
     throw new Violation(`${rule}\n${this.#sim.story(40)}`)
   }
 
-  started(now: At, fate: Fate | undefined): void {
+  started(now: Instant, fate: Fate | undefined): void {
     this.ledger.start(now)
     this.alerts.started(fate)
     this.#identities.clear()
@@ -93,14 +93,14 @@ export class Safety implements Watch {
       operation.identifiedMs.clear()
       delete operation.turningOnMs
     }
-    if (fate?.storeLost !== true) return
+    if (fate?.stateLossReason !== true) return
     this.#cycles.clear()
     this.#pins.clear()
     this.#operations.clear()
     for (const { device, deviceId } of this.#sim.crumbs) if (deviceId !== undefined) this.#pins.set(device, deviceId)
   }
 
-  event(input: Input, now: At): void {
+  event(input: Input, now: Instant): void {
     this.ledger.event(input, this.#sim.policy, now)
     if (input.kind === 'device-read') {
       if (input.identity !== undefined) this.#identity(input.device, input.identity.deviceId)
@@ -126,7 +126,7 @@ export class Safety implements Watch {
     this.#identities.set(device, deviceId)
   }
 
-  #read(device: string, outlet: string, reading: Reading, by: Event['by'], now: At): void {
+  #read(device: string, outlet: string, reading: TimedOutletReading, by: Event['by'], now: Instant): void {
     const key = outletKey({ device, outlet })
     const before = this.#readings.get(key)
     if (before !== undefined && before.reading.at.monoMs > reading.at.monoMs) return
@@ -134,7 +134,7 @@ export class Safety implements Watch {
     if (by !== 'look') this.#answers.set(key, { reading, monoMs: now.monoMs, by })
   }
 
-  decided(before: State, decision: Decision, after: State, _input: Input, now: At): void {
+  decided(before: State, decision: Decision, after: State, _input: Input, now: Instant): void {
     if (this.#sim.meter.busiestSecond > MAX_DECISIONS_PER_SECOND)
       this.fail('a busy loop: too many decisions in one second')
     for (const operation of Object.values(after.operations)) {
@@ -166,7 +166,7 @@ export class Safety implements Watch {
   }
 
   /** Checks a command as it is sent. It must already be on disk. */
-  sent(command: Command, now: At): void {
+  sent(command: Command, now: Instant): void {
     this.alerts.sent(command)
     const tracked = this.#operations.get(command.operation)
     if (command.op !== 'off' && command.op !== 'arm') return
@@ -199,7 +199,7 @@ export class Safety implements Watch {
       this.fail(`${operation.target} was cycled ${cycles.length} times in one outage`)
   }
 
-  #operation(operation: PowerOperation, before: PowerOperation | undefined, now: At): void {
+  #operation(operation: PowerOperation, before: PowerOperation | undefined, now: Instant): void {
     let tracked = this.#operations.get(operation.id)
     if (tracked === undefined) {
       const honoured = operation.evidence[0] === 'a file outside the database records that the outlet was turned off'
@@ -247,7 +247,7 @@ export class Safety implements Watch {
     }
   }
 
-  #ended(operation: PowerOperation, after: State, now: At): void {
+  #ended(operation: PowerOperation, after: State, now: Instant): void {
     if (operation.outlets.some(({ offCommittedAt }) => offCommittedAt !== undefined))
       this.#operationEndedMs.set(operation.target, now.monoMs)
     if (operation.kind === 'off' && operation.phase === 'holding' && operation.aborted === undefined) {
@@ -272,7 +272,7 @@ export class Safety implements Watch {
       this.fail(`a timer is armed under the lasting OFF of ${outletKey(ref)}`)
   }
 
-  #off(command: Command, operation: PowerOperation, before: State, after: State, now: At): void {
+  #off(command: Command, operation: PowerOperation, before: State, after: State, now: Instant): void {
     const key = outletKey(command.ref)
     const tracked = this.#operations.get(operation.id) as Operation
     const what = `the OFF of ${key} for ${operation.target}`
@@ -304,7 +304,7 @@ export class Safety implements Watch {
     return outlets.some(({ outlet, protected: is }) => outlet === ref.outlet && is)
   }
 
-  #automaticOff(what: string, operation: PowerOperation, tracked: Operation, after: State, now: At): void {
+  #automaticOff(what: string, operation: PowerOperation, tracked: Operation, after: State, now: Instant): void {
     const { policy } = this.#sim
     const host = this.#host(operation.target)
     if (host === undefined) this.fail(`${what}: the host is not configured`)
@@ -339,7 +339,7 @@ export class Safety implements Watch {
     this.#notInStorm(what, host, after, now)
   }
 
-  #notInStorm(what: string, host: HostPolicy, after: State, now: At): void {
+  #notInStorm(what: string, host: HostPolicy, after: State, now: Instant): void {
     const { policy } = this.#sim
     // A host is expected not to respond if it was taken over, given up, shut down cleanly, or has no power.
     const isTaken = (name: string) =>
@@ -365,7 +365,7 @@ export class Safety implements Watch {
       this.fail(`${what} in a storm (${names.join(', ')})`)
   }
 
-  #on(command: Command, operation: PowerOperation, now: At): void {
+  #on(command: Command, operation: PowerOperation, now: Instant): void {
     const key = outletKey(command.ref)
     const tracked = this.#operations.get(operation.id) as Operation
     const what = `the ON of ${key} for ${operation.target}`
@@ -380,7 +380,7 @@ export class Safety implements Watch {
     if (leg?.offCommittedAt === undefined) this.fail(`${what}: we had not turned it off`)
   }
 
-  #holdIsReported(after: State, now: At): void {
+  #holdIsReported(after: State, now: Instant): void {
     const { policy } = this.#sim
     if (policy.mode !== 'act' || after.meta.meta?.forcedDryRun !== undefined) this.#dryUntilMs = now.monoMs
     if (after.roundNow.now?.stopping === true) return

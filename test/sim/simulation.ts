@@ -10,8 +10,8 @@ import type {
   Snapshot,
   State,
 } from '../../src/core/state/types.ts'
-import type { At } from '../../src/core/time.ts'
-import { type Action, act, advanceTo, createWorld } from '../../src/lab/world/index.ts'
+import type { Instant } from '../../src/core/time.ts'
+import { type Action, advanceTo, applyLabAction, createWorld } from '../../src/lab/world/index.ts'
 import { bmcBackend, stripBackend } from './backends.ts'
 import { BusyMeter } from './busy-meter.ts'
 import { type ClusterReader, openReader } from './cluster/cluster-reader.ts'
@@ -86,7 +86,7 @@ export class Simulation extends Onlooker {
     return this.world.nowMs
   }
 
-  now(): At {
+  now(): Instant {
     return this.clock.at(this.world.nowMs)
   }
 
@@ -111,14 +111,14 @@ export class Simulation extends Onlooker {
     this.#round = 0
     this.#storeOk = true
     this.#stopping = false
-    if (fate?.storeLost === true) {
+    if (fate?.stateLossReason === true) {
       this.durable = EMPTY_SNAPSHOT
       this.inbox.lose()
     }
     this.#state = this.#core.initialState(this.durable, this.policy, this.now())
     this.#watch.started?.(this.now(), fate)
     this.#openDevices()
-    const storeLost = fate?.storeLost === true ? { storeLost: 'The state file was corrupt.' } : {}
+    const storeLost = fate?.stateLossReason === true ? { stateLossReason: 'The state file was corrupt.' } : {}
     this.deliver({ kind: 'started', breadcrumbs: this.crumbs, ...storeLost })
     this.#soon(0, () => this.#runRound())
     this.#soon(0, () => this.#pollDevices())
@@ -139,7 +139,7 @@ export class Simulation extends Onlooker {
     this.#timeline.add(this.nowMs + fate.downMs, 0, () => {
       if (this.running) return
       if (fate.reboots === true) this.clock.reboot(this.nowMs)
-      if (fate.wallErrorMs !== undefined) this.clock.wallOffsetMs = WALL_START + fate.wallErrorMs
+      if (fate.wallClockOffsetMs !== undefined) this.clock.wallOffsetMs = WALL_START + fate.wallClockOffsetMs
       this.start(fate)
     })
   }
@@ -176,7 +176,7 @@ export class Simulation extends Onlooker {
   }
 
   act(action: Action): void {
-    act(this.world, action)
+    applyLabAction(this.world, action)
   }
 
   order(order: OperatorRequest): Answer | undefined {
@@ -207,7 +207,7 @@ export class Simulation extends Onlooker {
     this.deliver({ kind: 'wake' })
   }
 
-  mishap(mishap: Mishap): void {
+  fault(mishap: Mishap): void {
     this.mishaps.add(mishap)
   }
 
@@ -348,7 +348,7 @@ export class Simulation extends Onlooker {
     this.#soon(PROBE_MS, () => this.deliver({ kind: 'probed', evidence }))
   }
 
-  #sleepUntil(wakeAt: At | undefined): void {
+  #sleepUntil(wakeAt: Instant | undefined): void {
     this.#wake += 1
     if (wakeAt === undefined || this.#state === undefined) return
     const wake = this.#wake

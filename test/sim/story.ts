@@ -4,7 +4,7 @@ import type { TimedEvent } from './watch.ts'
 /** Formats the latest events together with the outlet switchings, to help diagnose a failure. */
 export function storyOf(world: World, events: readonly TimedEvent[], lines: number): string {
   const words = events.map(({ trueMs, code, sentence }) => ({ atMs: trueMs, text: `${code}: ${sentence}` }))
-  const switched = world.switchings.map(({ atMs, strip, outlet, on, by }) => {
+  const switched = world.relayChanges.map(({ atMs, strip, outlet, on, by }) => {
     return { atMs, text: `   (${strip}/${outlet} ${on ? 'ON' : 'OFF'} by ${by})` }
   })
   return [...words, ...switched]

@@ -1,6 +1,6 @@
 import type { Command } from '../../src/core/state/features/power.ts'
 import type { Decision, Effect, Event, Input, State } from '../../src/core/state/types.ts'
-import type { At } from '../../src/core/time.ts'
+import type { Instant } from '../../src/core/time.ts'
 
 /** The point in the handling of a decision at which the process crashes. */
 export type CrashPoint = 'before-commit' | 'after-commit' | 'after-send' | 'before-result'
@@ -11,8 +11,8 @@ export type Fate = {
   readonly downMs: number
   readonly reboots?: boolean
   /** The error of the wall clock after the restart. */
-  readonly wallErrorMs?: number
-  readonly storeLost?: boolean
+  readonly wallClockOffsetMs?: number
+  readonly stateLossReason?: boolean
 }
 
 export type TimedEvent = Event & { readonly trueMs: number }
@@ -20,10 +20,10 @@ export type Answer = Extract<Effect, { kind: 'answer' }>
 
 /** An observer of the simulation. Any of its methods may throw. */
 export interface Watch {
-  event?(input: Input, now: At): void
-  decided?(before: State, decision: Decision, after: State, input: Input, now: At): void
+  event?(input: Input, now: Instant): void
+  decided?(before: State, decision: Decision, after: State, input: Input, now: Instant): void
   /** Called when a command is sent. */
-  sent?(command: Command, now: At): void
-  started?(now: At, fate: Fate | undefined): void
-  died?(now: At): void
+  sent?(command: Command, now: Instant): void
+  started?(now: Instant, fate: Fate | undefined): void
+  died?(now: Instant): void
 }

@@ -24,7 +24,7 @@ export function selfSigned(
     publicKey,
     issuer: { name },
     issuerKey: privateKey,
-    validFor: [address],
+    subjectAltNames: [address],
     isAuthority: true,
     fromMs: aroundMs - DAY_MS,
     untilMs: aroundMs + DAY_MS,

@@ -9,7 +9,7 @@ const INNER = new Set(['core', 'ports', 'engine', 'config', 'api', 'app', 'cli',
 const FAMILIES = new Set(['clients', 'drivers', 'drivers/power', 'drivers/channels'])
 /** The modules that adapters may share, besides core and ports. */
 const LEAVES = [
-  'config/saved-text.ts',
+  'config/text-encoding.ts',
   'config/secret.ts',
   'config/values.ts',
   'io/',

@@ -1,9 +1,9 @@
-import type { LoginServiceOptions } from '../../accounts/logins.ts'
+import type { LoginServiceDeps } from '../../accounts/logins.ts'
 import type { Configuration } from '../../config/configuration.ts'
 import type { Access, LoginManager } from '../../ports/access.ts'
 import type { AccountStore } from '../../ports/account-store.ts'
 
-type AccessParts = Pick<LoginServiceOptions, 'clock' | 'log'> & {
+type AccessDeps = Pick<LoginServiceDeps, 'clock' | 'log'> & {
   readonly stateDirectory: string
   readonly settings: () => Configuration['http']
   readonly record: Access['record']
@@ -13,21 +13,21 @@ type AccessParts = Pick<LoginServiceOptions, 'clock' | 'log'> & {
  * The timeout for the database lock. It is long enough for a `users` command to commit, but too short to delay a round
  * of host probes.
  */
-const STORE_WAIT_MS = 50
+const STORE_LOCK_TIMEOUT_MS = 50
 
 /** Creates the access control of the HTTP server. The login code and its store are loaded on first use. */
-export function createAccess(parts: AccessParts): Access & { close(): void } {
+export function createAccess(deps: AccessDeps): Access & { close(): void } {
   let logins: Promise<LoginManager> | undefined
   let store: AccountStore | undefined
   const load = async () => {
     const { LoginService } = await import('../../accounts/logins.ts')
-    const { AccountFile } = await import('../../store/accounts.ts')
-    store = new AccountFile(parts.stateDirectory, STORE_WAIT_MS)
-    return new LoginService({ ...parts, store })
+    const { SqliteAccountStore } = await import('../../store/accounts.ts')
+    store = new SqliteAccountStore(deps.stateDirectory, STORE_LOCK_TIMEOUT_MS)
+    return new LoginService({ ...deps, store })
   }
   return {
-    settings: parts.settings,
-    record: parts.record,
+    settings: deps.settings,
+    record: deps.record,
     logins: () => (logins ??= load()),
     close: () => store?.close(),
   }

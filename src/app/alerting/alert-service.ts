@@ -2,36 +2,36 @@ import { hostname } from 'node:os'
 import type { AlertingConfiguration } from '../../config/alerting.ts'
 import { toAlertPolicy } from '../../config/alerting.ts'
 import type { InboxItem } from '../../core/alert-catalog/types.ts'
-import { evaluateHealth, type HealthResult } from '../../core/alerts/heartbeats/proof.ts'
+import { evaluateHealth, type HealthResult } from '../../core/alerts/heartbeats/health-checks.ts'
 import type { Input, State } from '../../core/state/types.ts'
 import { AlertPath } from '../../engine/alerting/alert-path.ts'
+import type { AlertObservation, AlertPathDeps, DrillSettings, LogLevel } from '../../engine/alerting/deps.ts'
 import { HeartbeatMonitor } from '../../engine/alerting/heartbeats/heartbeats-in.ts'
 import { HeartbeatScheduler, type OutgoingHeartbeat } from '../../engine/alerting/heartbeats/heartbeats-out.ts'
-import type { AlertObservation, AlertPathParts, DrillSettings, LogLevel } from '../../engine/alerting/parts.ts'
 import type { AlertStore } from '../../ports/alert-store.ts'
 import type { WebhookAuth } from '../../ports/alerting.ts'
 import type { Clock } from '../../ports/clock.ts'
 import type { RelayPeer } from '../../ports/relay-peer.ts'
 import { lookUpDriver, REGISTRIES } from '../registry.ts'
 import { type Channels, createChannels } from './create-channels.ts'
-import { healthFacts } from './health-facts.ts'
-import { createWebhookAuth } from './hook-gate.ts'
+import { collectHealthFacts } from './health-facts.ts'
 import { localTimeZone, minuteOfDay } from './local-time.ts'
-import { deadLettersClearedInput, observationToInput } from './observed.ts'
+import { deadLettersClearedInput, observationToInput } from './observations.ts'
+import { createWebhookAuth } from './webhook-auth.ts'
 
-export type AlertServiceParts = {
+export type AlertServiceDeps = {
   readonly clock: Clock
   readonly store: AlertStore
   readonly configuration: AlertingConfiguration
   readonly senders: AlertSenders
   /** The base URL of the status page, which notifications link to. */
   readonly pageUrl?: string
-  readonly reminds?: AlertPathParts['reminds']
-  readonly site?: AlertPathParts['site']
+  readonly shouldRemind?: AlertPathDeps['shouldRemind']
+  readonly site?: AlertPathDeps['site']
   /** Sends an input to the core state machine. */
-  readonly feed: (input: Input) => void
+  readonly dispatch: (input: Input) => void
   readonly state: () => State
-  readonly health: () => { readonly lostRounds: number; readonly storeOk: boolean }
+  readonly health: () => { readonly missedProbeRounds: number; readonly storeOk: boolean }
   readonly log: (level: LogLevel, sentence: string) => void
 }
 
@@ -48,7 +48,7 @@ export async function loadSenders(configuration: AlertingConfiguration, pace: nu
   const [channels, heartbeats, peer] = await Promise.all([
     createChannels(configuration.channels, pace),
     Promise.all(configuration.heartbeats.map(createHeartbeat)),
-    relay && import('../../clients/relay/relay-peer.ts').then(({ relayPeer }) => relayPeer(relay)),
+    relay && import('../../clients/relay/relay-peer.ts').then(({ createRelayPeer }) => createRelayPeer(relay)),
   ])
   return { channels, heartbeats, peer }
 }
@@ -62,7 +62,7 @@ const DEAD_LETTER_CHECK_MS = 60_000
 /** Sets up alert delivery and heartbeats from the configuration, and updates them on each reload. */
 export class AlertService {
   readonly path: AlertPath
-  readonly #parts: AlertServiceParts
+  readonly #deps: AlertServiceDeps
   readonly #incomingHeartbeats: HeartbeatMonitor
   readonly #outgoingHeartbeats: HeartbeatScheduler
   readonly #channelsWithDeadLetters = new Set<string>()
@@ -71,24 +71,24 @@ export class AlertService {
   #drillsEnabledAtMs: number
   #deadLetterTimer: NodeJS.Timeout | undefined
 
-  constructor(parts: AlertServiceParts) {
-    const { clock, store, configuration, senders, log } = parts
-    this.#parts = parts
+  constructor(deps: AlertServiceDeps) {
+    const { clock, store, configuration, senders, log } = deps
+    this.#deps = deps
     this.#configuration = configuration
     this.#webhookAuth = createWebhookAuth(configuration)
     this.#drillsEnabledAtMs = clock.now().wallMs
     this.#incomingHeartbeats = new HeartbeatMonitor({
       clock,
       store,
-      expectations: expectedHeartbeatsOf(configuration),
+      expectations: listExpectedHeartbeats(configuration),
       emit: (updates) => this.path.accept(updates),
     })
     this.#outgoingHeartbeats = new HeartbeatScheduler({
       clock,
       senders: senders.heartbeats,
       prove: () => this.proof(),
-      name: senderNameOf(configuration),
-      onFailing: (name, failure) => {
+      name: getSenderName(configuration),
+      onFailureChange: (name, failure) => {
         if (failure === undefined) log('info', `The heartbeat ${name} is being delivered again.`)
         else log('warn', `The heartbeat ${name} cannot be sent: ${failure.sentence}`)
       },
@@ -97,14 +97,14 @@ export class AlertService {
       clock,
       store,
       random: Math.random,
-      reminds: parts.reminds,
-      site: parts.site,
+      shouldRemind: deps.shouldRemind,
+      site: deps.site,
       minuteOfDay,
       heartbeatsIn: this.#incomingHeartbeats,
       heartbeatsOut: () => this.#outgoingHeartbeats.status(),
       onObserved: (observation) => this.#handleObservation(observation),
       log,
-      ...alertDeliverySettings(configuration, senders, parts.pageUrl),
+      ...buildDeliverySettings(configuration, senders, deps.pageUrl),
     })
   }
 
@@ -122,11 +122,11 @@ export class AlertService {
   }
 
   reconfigure(configuration: AlertingConfiguration, senders: AlertSenders, pageUrl?: string): void {
-    if (drillSettingsOf(this.#configuration) === undefined) this.#drillsEnabledAtMs = this.#parts.clock.now().wallMs
+    if (getDrillSettings(this.#configuration) === undefined) this.#drillsEnabledAtMs = this.#deps.clock.now().wallMs
     this.#configuration = configuration
     this.#webhookAuth = createWebhookAuth(configuration)
-    this.path.reconfigure(alertDeliverySettings(configuration, senders, pageUrl))
-    this.#incomingHeartbeats.reconfigure(expectedHeartbeatsOf(configuration))
+    this.path.reconfigure(buildDeliverySettings(configuration, senders, pageUrl))
+    this.#incomingHeartbeats.reconfigure(listExpectedHeartbeats(configuration))
     this.#outgoingHeartbeats.reconfigure(senders.heartbeats)
   }
 
@@ -143,32 +143,32 @@ export class AlertService {
     else this.path.notifyDirectly(incoming)
   }
 
-  healthMayHaveChanged(): void {
-    this.#outgoingHeartbeats.healthMayHaveChanged()
+  scheduleHealthCheck(): void {
+    this.#outgoingHeartbeats.scheduleHealthCheck()
   }
 
   proof(): HealthResult {
-    const { clock, store, state, health } = this.#parts
+    const { clock, store, state, health } = this.#deps
     const now = clock.now()
-    const facts = healthFacts({
+    const facts = collectHealthFacts({
       state: state(),
       now,
       ...health(),
       status: this.path.status(),
-      waiting: store.oldestWaiting(),
-      drillEveryMs: drillSettingsOf(this.#configuration)?.everyMs ?? 0,
-      drillsSinceMs: this.#drillsEnabledAtMs,
+      waiting: store.oldestPendingTimes(),
+      drillIntervalMs: getDrillSettings(this.#configuration)?.everyMs ?? 0,
+      drillsEnabledAtMs: this.#drillsEnabledAtMs,
     })
     return evaluateHealth(facts, now.monoMs)
   }
 
   #handleObservation(observation: AlertObservation): void {
-    const { feed, log } = this.#parts
+    const { dispatch, log } = this.#deps
     const input = observationToInput(observation)
     if (input === undefined) log('error', observation.sentence)
-    else feed(input)
+    else dispatch(input)
     if (observation.code === 'dead-letter') this.#channelsWithDeadLetters.add(observation.channel ?? '')
-    this.healthMayHaveChanged()
+    this.scheduleHealthCheck()
   }
 
   /**
@@ -178,13 +178,13 @@ export class AlertService {
   #checkDeadLetters(): void {
     for (const { channel, dead } of this.path.status().channels) {
       if (dead > 0) this.#channelsWithDeadLetters.add(channel)
-      else if (this.#channelsWithDeadLetters.delete(channel)) this.#parts.feed(deadLettersClearedInput(channel))
+      else if (this.#channelsWithDeadLetters.delete(channel)) this.#deps.dispatch(deadLettersClearedInput(channel))
     }
   }
 }
 
 /** Returns the alert delivery settings that can change on a reload. */
-function alertDeliverySettings(
+function buildDeliverySettings(
   configuration: AlertingConfiguration,
   { channels, peer }: AlertSenders,
   pageUrl: string | undefined,
@@ -193,30 +193,30 @@ function alertDeliverySettings(
   return {
     policy: { ...toAlertPolicy(configuration, policies), pageUrl },
     channels: notifiers,
-    sender: senderNameOf(configuration),
+    sender: getSenderName(configuration),
     timeZone: localTimeZone(),
-    drill: drillSettingsOf(configuration),
+    drill: getDrillSettings(configuration),
     peer,
   }
 }
 
-function senderNameOf({ alerts }: AlertingConfiguration): string {
+function getSenderName({ alerts }: AlertingConfiguration): string {
   return alerts.sender ?? hostname()
 }
 
 /** Returns the drill settings, or undefined if drills are disabled or no channel is configured. */
-function drillSettingsOf({ alerts, channels }: AlertingConfiguration): DrillSettings | undefined {
+function getDrillSettings({ alerts, channels }: AlertingConfiguration): DrillSettings | undefined {
   return alerts.drill.everyMs === 0 || channels.length === 0 ? undefined : alerts.drill
 }
 
 async function createHeartbeat(heartbeat: AlertingConfiguration['heartbeats'][number]): Promise<OutgoingHeartbeat> {
   const { name, type, everyMs, settings } = heartbeat
   const driver = lookUpDriver(REGISTRIES.heartbeats, type)
-  const { callsAPeriod = 1, maxPerMinute } = driver
-  return { sender: await driver.create(name, settings), everyMs: everyMs / callsAPeriod, maxPerMinute }
+  const { heartbeatsPerPeriod = 1, maxPerMinute } = driver
+  return { sender: await driver.create(name, settings), everyMs: everyMs / heartbeatsPerPeriod, maxPerMinute }
 }
 
-function expectedHeartbeatsOf({ expectations }: AlertingConfiguration) {
+function listExpectedHeartbeats({ expectations }: AlertingConfiguration) {
   return expectations.map(({ name, everyMs, graceMs, alert }) => ({
     name,
     everyMs,

@@ -3,8 +3,8 @@ import { afterEach, describe, expect, it } from 'vitest'
 import { Secret } from '../../config/secret.ts'
 import type { Message } from '../../core/alerts/message.ts'
 import type { Notifier, SendOutcome } from '../../ports/notifier.ts'
-import { createChannels, pacedNotifier } from './create-channels.ts'
-import { channelUrlProblem, UrlNotifier } from './url-notifier.ts'
+import { createChannels, withScaledRetryDelays } from './create-channels.ts'
+import { UrlNotifier, validateChannelUrl } from './url-notifier.ts'
 
 const VARIABLE = 'WATCHDOG_TEST_CHANNEL_URL'
 afterEach(() => {
@@ -30,9 +30,9 @@ describe('a channel written as one URL', () => {
     ['smtp://me:hunter2@mail.example.org:587/?from=me@example.org&to=you@example.org', 'email'],
   ])('the channel URL %s creates a %s channel with the rate limit of that service', async (url, type) => {
     const { notifiers, policies } = await channel(url)
-    expect(policies).toMatchObject([{ name: 'c', type, local: false, loops: false }])
+    expect(policies).toMatchObject([{ name: 'c', type, local: false, loopsBack: false }])
     expect(notifiers[0]).toMatchObject({ name: 'c', type })
-    expect(channelUrlProblem(secret)).toBeUndefined()
+    expect(validateChannelUrl(secret)).toBeUndefined()
     expect(inspect(notifiers, { depth: 9, showHidden: true }) + JSON.stringify(notifiers)).not.toContain('hunter2')
   })
 
@@ -44,15 +44,15 @@ describe('a channel written as one URL', () => {
   ])('a channel with the invalid URL %s defers messages and never prints the URL', async (url, words) => {
     const { notifiers } = await channel(url)
     const outcome = await (notifiers[0] as Notifier).send(request, NEVER)
-    expect(outcome).toMatchObject({ ok: false, advice: 'later' })
+    expect(outcome).toMatchObject({ ok: false, retryAdvice: 'later' })
     expect(JSON.stringify(outcome)).toContain(words)
     expect(JSON.stringify(outcome)).not.toContain('hunter2')
-    expect(channelUrlProblem(secret)).not.toContain('hunter2')
+    expect(validateChannelUrl(secret)).not.toContain('hunter2')
   })
 
   it('a channel whose URL is missing defers messages, and works once the URL is set', async () => {
     const notifier = await UrlNotifier.create('c', secret)
-    expect(await notifier.send(request, NEVER)).toMatchObject({ code: 'secret-missing', advice: 'later' })
+    expect(await notifier.send(request, NEVER)).toMatchObject({ code: 'secret-missing', retryAdvice: 'later' })
     expect(notifier.type).toBe('url')
     process.env[VARIABLE] = 'gotify://127.0.0.1:1/AbCdEf.hunter2?disabletls=yes'
     const aborted = AbortSignal.abort()
@@ -81,7 +81,7 @@ describe('a channel on a clock that runs faster', () => {
       ok: false,
       code: 'rate-limited',
       sentence: 'too much',
-      advice: 'later',
+      retryAdvice: 'later',
       retryAfterMs: 100,
       mayHaveArrived: false,
     }
@@ -93,10 +93,10 @@ describe('a channel on a clock that runs faster', () => {
       readBack: async () => ({ ok: true, found: true }),
       close: async () => {},
     }
-    const paced = pacedNotifier(notifier, 30)
+    const paced = withScaledRetryDelays(notifier, 30)
     expect(await paced.send(request, NEVER)).toMatchObject({ retryAfterMs: 3_000 })
     expect(await paced.readBack?.('r', NEVER)).toEqual({ ok: true, found: true })
     expect(paced.edits).toBe(true)
-    expect(pacedNotifier(notifier, 1)).toBe(notifier)
+    expect(withScaledRetryDelays(notifier, 1)).toBe(notifier)
   })
 })

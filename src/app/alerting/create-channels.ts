@@ -4,7 +4,7 @@ import type { Secret } from '../../config/secret.ts'
 import type { ChannelPolicy, RateLimit } from '../../core/alerts/policy.ts'
 import type { ChannelDriver, Notifier, SendOutcome, SendRequest } from '../../ports/notifier.ts'
 import { lookUpDriver, REGISTRIES } from '../registry.ts'
-import { driverOfUrl, UrlNotifier } from './url-notifier.ts'
+import { findUrlDriver, UrlNotifier } from './url-notifier.ts'
 
 export type Channels = { readonly notifiers: readonly Notifier[]; readonly policies: readonly ChannelPolicy[] }
 
@@ -12,10 +12,10 @@ export type Channels = { readonly notifiers: readonly Notifier[]; readonly polic
 const CONSERVATIVE_RATE: RateLimit = { burst: 1, refillMs: 5_000 }
 
 /** Creates the configured channels without sending anything. `pace` is the speed of the clock relative to real time. */
-export async function createChannels(configured: readonly ChannelConfiguration[], pace: number): Promise<Channels> {
-  const created = await Promise.all(configured.map(createConfiguredChannel))
+export async function createChannels(channels: readonly ChannelConfiguration[], pace: number): Promise<Channels> {
+  const created = await Promise.all(channels.map(createConfiguredChannel))
   return {
-    notifiers: created.map(({ notifier }) => pacedNotifier(notifier, pace)),
+    notifiers: created.map(({ notifier }) => withScaledRetryDelays(notifier, pace)),
     policies: created.map(({ policy }) => ({
       ...policy,
       rate: { ...policy.rate, refillMs: policy.rate.refillMs * pace },
@@ -29,33 +29,33 @@ async function createConfiguredChannel(channel: ChannelConfiguration): Promise<C
   const { name, type, settings } = channel
   if (type === URL_CHANNEL_TYPE) return createUrlChannel(channel, (settings as { url: Secret }).url)
   const driver = lookUpDriver(REGISTRIES.channels, type)
-  return { notifier: await driver.create(name, settings), policy: channelPolicyOf(channel, driver) }
+  return { notifier: await driver.create(name, settings), policy: buildChannelPolicy(channel, driver) }
 }
 
 async function createUrlChannel(channel: ChannelConfiguration, url: Secret): Promise<CreatedChannel> {
-  const driver = driverOfUrl(url)
-  const known = driver.ok ? driver.driver : { type: URL_CHANNEL_TYPE, rate: CONSERVATIVE_RATE }
-  return { notifier: await UrlNotifier.create(channel.name, url), policy: channelPolicyOf(channel, known) }
+  const driver = findUrlDriver(url)
+  const defaults = driver.ok ? driver.driver : { type: URL_CHANNEL_TYPE, rate: CONSERVATIVE_RATE }
+  return { notifier: await UrlNotifier.create(channel.name, url), policy: buildChannelPolicy(channel, defaults) }
 }
 
-type DriverDefaults = Pick<ChannelDriver, 'type' | 'rate' | 'local' | 'loops'>
+type DriverDefaults = Pick<ChannelDriver, 'type' | 'rate' | 'local' | 'loopsBack'>
 
-function channelPolicyOf(channel: ChannelConfiguration, known: DriverDefaults): ChannelPolicy {
+function buildChannelPolicy(channel: ChannelConfiguration, defaults: DriverDefaults): ChannelPolicy {
   return {
     name: channel.name,
-    type: known.type,
-    local: channel.local ?? known.local ?? false,
-    loops: known.loops ?? false,
-    rate: channel.rate ?? known.rate,
+    type: defaults.type,
+    local: channel.local ?? defaults.local ?? false,
+    loopsBack: defaults.loopsBack ?? false,
+    rate: channel.rate ?? defaults.rate,
   }
 }
 
 /** Scales the retry delays of a notifier by `pace`, because remote services measure them in real time. */
-export function pacedNotifier(notifier: Notifier, pace: number): Notifier {
-  return pace === 1 ? notifier : new PacedNotifier(notifier, pace)
+export function withScaledRetryDelays(notifier: Notifier, pace: number): Notifier {
+  return pace === 1 ? notifier : new ScaledRetryNotifier(notifier, pace)
 }
 
-class PacedNotifier implements Notifier {
+class ScaledRetryNotifier implements Notifier {
   readonly name: string
   readonly #notifier: Notifier
   readonly #pace: number

@@ -1,4 +1,4 @@
-import { dayOf } from '../../core/updates/windows.ts'
+import { parseWeekday } from '../../core/updates/windows.ts'
 
 /** Returns the time zone of this machine, or undefined if it is UTC. */
 export function localTimeZone(): string | undefined {
@@ -27,5 +27,5 @@ export function minuteOfWeek(wallMs: number, timeZone: string | undefined): numb
   const date = new Date(wallMs)
   const day =
     timeZone === undefined ? date.toUTCString() : date.toLocaleDateString('en-GB', { timeZone, weekday: 'short' })
-  return dayOf(day.slice(0, 3).toLowerCase()) * 24 * 60 + minuteOfDay(wallMs, timeZone)
+  return parseWeekday(day.slice(0, 3).toLowerCase()) * 24 * 60 + minuteOfDay(wallMs, timeZone)
 }

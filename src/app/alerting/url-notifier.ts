@@ -7,7 +7,7 @@ import { REGISTRIES } from '../registry.ts'
 type UrlFailure = CodedFailure<'secret-missing' | 'rejected'>
 
 /** Returns the driver for the scheme of a channel URL. Error messages never include the URL, which is a secret. */
-export function driverOfUrl(secret: Revealable): Result<{ driver: ChannelDriver; url: URL }, UrlFailure> {
+export function findUrlDriver(secret: Revealable): Result<{ driver: ChannelDriver; url: URL }, UrlFailure> {
   let text: string
   try {
     text = secret.reveal().trim()
@@ -20,22 +20,22 @@ export function driverOfUrl(secret: Revealable): Result<{ driver: ChannelDriver;
   const scheme = url.protocol.slice(0, -1)
   const driver = Object.values(REGISTRIES.channels).find(({ schemes }) => schemes.includes(scheme))
   if (driver?.fromUrl === undefined) {
-    const known = Object.values(REGISTRIES.channels).flatMap(({ schemes }) => schemes)
-    return failure('rejected', `the channel URL has an unknown scheme; use one of: ${known.join(', ')}`)
+    const knownSchemes = Object.values(REGISTRIES.channels).flatMap(({ schemes }) => schemes)
+    return failure('rejected', `the channel URL has an unknown scheme; use one of: ${knownSchemes.join(', ')}`)
   }
   return { ok: true, driver, url }
 }
 
 /** Returns the problem with a channel URL for `config check`, or undefined if the URL is usable. */
-export function channelUrlProblem(secret: Revealable): string | undefined {
-  const read = parseChannelUrl(secret)
-  return read.ok ? undefined : read.sentence
+export function validateChannelUrl(secret: Revealable): string | undefined {
+  const parsed = parseChannelUrl(secret)
+  return parsed.ok ? undefined : parsed.sentence
 }
 
 /** Returns the channel settings that a URL encodes, or undefined if it is unusable. */
-export function settingsOfUrl(secret: Revealable): unknown {
-  const read = parseChannelUrl(secret)
-  return read.ok ? read.settings : undefined
+export function parseUrlSettings(secret: Revealable): unknown {
+  const parsed = parseChannelUrl(secret)
+  return parsed.ok ? parsed.settings : undefined
 }
 
 /**
@@ -67,10 +67,10 @@ export class UrlNotifier implements Notifier {
   }
 
   async send(request: SendRequest, signal: AbortSignal): Promise<SendOutcome> {
-    const trouble = await this.#ensureDelegate().catch((error) =>
+    const loadFailure = await this.#ensureDelegate().catch((error) =>
       sendFailure('agent-failed', 'later', `the integration could not be loaded (${error?.code ?? error?.name})`),
     )
-    if (trouble !== undefined) return trouble
+    if (loadFailure !== undefined) return loadFailure
     return (this.#delegate as Notifier).send(request, signal)
   }
 
@@ -88,17 +88,17 @@ export class UrlNotifier implements Notifier {
 
   async #ensureDelegate(): Promise<SendOutcome | undefined> {
     if (this.#delegate !== undefined) return undefined
-    const read = parseChannelUrl(this.#url)
-    if (!read.ok) return sendFailure(read.code, 'later', read.sentence)
-    this.#delegate = await read.driver.create(this.name, read.settings)
+    const parsed = parseChannelUrl(this.#url)
+    if (!parsed.ok) return sendFailure(parsed.code, 'later', parsed.sentence)
+    this.#delegate = await parsed.driver.create(this.name, parsed.settings)
     return undefined
   }
 }
 
 function parseChannelUrl(secret: Revealable): Result<{ driver: ChannelDriver; settings: unknown }, UrlFailure> {
-  const found = driverOfUrl(secret)
+  const found = findUrlDriver(secret)
   if (!found.ok) return found
-  const read = found.driver.fromUrl?.(found.url)
-  if (read?.ok !== true) return failure('rejected', read?.sentence ?? 'the channel URL cannot be used')
-  return { ok: true, driver: found.driver, settings: read.settings }
+  const parsed = found.driver.fromUrl?.(found.url)
+  if (parsed?.ok !== true) return failure('rejected', parsed?.sentence ?? 'the channel URL cannot be used')
+  return { ok: true, driver: found.driver, settings: parsed.settings }
 }

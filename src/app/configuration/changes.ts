@@ -1,50 +1,55 @@
 import { createHash } from 'node:crypto'
 import type { Configuration } from '../../config/configuration.ts'
-import { secretsOf } from '../../config/secret.ts'
-import { list } from '../../core/phrase.ts'
-import type { ReloadAnswer } from '../../ports/daemon.ts'
-import { environmentFileVersion } from './service.ts'
+import { collectSecrets } from '../../config/secret.ts'
+import { formatList } from '../../core/format.ts'
+import type { ReloadResult } from '../../ports/daemon.ts'
+import { environmentFileVersion } from './systemd-service.ts'
 
 type Digests = Readonly<Record<string, string>>
 
 /** Compares each reloaded configuration with the active one, so that a reload can report what changed. */
 export class ConfigurationChanges {
-  readonly #started: Configuration
-  readonly #fixed: Digests
-  #reloadable: Digests
+  readonly #startupConfiguration: Configuration
+  readonly #startupOnlyDigests: Digests
+  #reloadableDigests: Digests
 
-  constructor(started: Configuration) {
-    this.#started = started
-    this.#fixed = fixedSettings(started)
-    this.#reloadable = reloadableSettings(started)
+  constructor(startupConfiguration: Configuration) {
+    this.#startupConfiguration = startupConfiguration
+    this.#startupOnlyDigests = hashStartupOnlySettings(startupConfiguration)
+    this.#reloadableDigests = hashReloadableSettings(startupConfiguration)
   }
 
   /**
    * Returns the configuration to run after a reload. The HTTP listener and `pair` keep their old settings until a
    * restart, so that the audit checks the settings that are in effect.
    */
-  effective(loaded: Configuration): Configuration {
-    const { listen, port, tls } = this.#started.http
-    return { ...loaded, pair: this.#started.pair, http: { ...loaded.http, listen, port, tls } }
+  effectiveConfiguration(newConfiguration: Configuration): Configuration {
+    const { listen, port, tls } = this.#startupConfiguration.http
+    return {
+      ...newConfiguration,
+      pair: this.#startupConfiguration.pair,
+      http: { ...newConfiguration.http, listen, port, tls },
+    }
   }
 
   /** Records that `loaded` has been applied, and returns the result of the reload. */
-  record(loaded: Configuration): ReloadAnswer {
-    const reloadable = reloadableSettings(loaded)
-    const applied = changedKeys(this.#reloadable, reloadable)
-    this.#reloadable = reloadable
+  record(newConfiguration: Configuration): ReloadResult {
+    const reloadable = hashReloadableSettings(newConfiguration)
+    const applied = changedKeys(this.#reloadableDigests, reloadable)
+    this.#reloadableDigests = reloadable
     const needsRestart = [
-      ...changedKeys(this.#fixed, fixedSettings(loaded)),
-      ...missingVariables(loaded, this.#started),
+      ...changedKeys(this.#startupOnlyDigests, hashStartupOnlySettings(newConfiguration)),
+      ...listMissingVariables(newConfiguration, this.#startupConfiguration),
     ]
-    const note = needsRestart.length === 0 ? '' : ` Changes to ${list(needsRestart)} take effect at the next restart.`
+    const note =
+      needsRestart.length === 0 ? '' : ` Changes to ${formatList(needsRestart)} take effect at the next restart.`
     return { ok: true, sentence: `The new configuration has been applied.${note}`, applied, needsRestart }
   }
 }
 
 /** Returns the settings that are read only at startup. */
-function fixedSettings({ file, stateDirectory, history, log, pair, http }: Configuration): Digests {
-  return digests({
+function hashStartupOnlySettings({ file, stateDirectory, history, log, pair, http }: Configuration): Digests {
+  return hashSections({
     stateDirectory,
     'http.listen': http.listen,
     'http.port': http.port,
@@ -57,32 +62,32 @@ function fixedSettings({ file, stateDirectory, history, log, pair, http }: Confi
 }
 
 /** Returns the settings that a reload applies, keyed by their names in the configuration file. */
-function reloadableSettings(configuration: Configuration): Digests {
+function hashReloadableSettings(configuration: Configuration): Digests {
   const { file, stateDirectory, history, log, pair, http, alerting, ...sections } = configuration
   const { listen, port, tls, ...access } = http
   const { expectations, ...notifications } = alerting
-  return digests({ ...sections, ...notifications, deadman: expectations, http: access })
+  return hashSections({ ...sections, ...notifications, deadman: expectations, http: access })
 }
 
 /**
  * Lists the secrets that were added since startup and that refer to environment variables which are not set in this
  * process.
  */
-function missingVariables(loaded: Configuration, started: Configuration): string[] {
-  const variables = ({ hosts, ...sections }: Configuration) =>
-    new Set(secretsOf(sections).flatMap(({ secret: { source } }) => ('env' in source ? [source.env] : [])))
-  const known = variables(started)
-  const added = [...variables(loaded)].filter((name) => !known.has(name))
+function listMissingVariables(newConfiguration: Configuration, startupConfiguration: Configuration): string[] {
+  const getVariableNames = ({ hosts, ...sections }: Configuration) =>
+    new Set(collectSecrets(sections).flatMap(({ secret: { source } }) => ('env' in source ? [source.env] : [])))
+  const startupNames = getVariableNames(startupConfiguration)
+  const added = [...getVariableNames(newConfiguration)].filter((name) => !startupNames.has(name))
   return added.filter((name) => !process.env[name]).map((name) => `the secret ${name}`)
 }
 
-function digests(sections: Readonly<Record<string, unknown>>): Digests {
+function hashSections(sections: Readonly<Record<string, unknown>>): Digests {
   const digest = (value: unknown) =>
     createHash('sha256')
       .update(JSON.stringify([value]))
       .digest('hex')
-  const set = Object.entries(sections).filter(([, value]) => value !== undefined)
-  return Object.fromEntries(set.map(([key, value]) => [key, digest(value)]))
+  const definedEntries = Object.entries(sections).filter(([, value]) => value !== undefined)
+  return Object.fromEntries(definedEntries.map(([key, value]) => [key, digest(value)]))
 }
 
 function changedKeys(before: Digests, after: Digests): string[] {

@@ -3,9 +3,9 @@ import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { afterAll, describe, expect, it } from 'vitest'
 import { formatProblems } from '../../config/problem.ts'
-import { risks } from '../../config/risks/risks.ts'
+import { findConfigurationRisks } from '../../config/risks/risks.ts'
 import { loadConfiguration } from './load.ts'
-import { inspectMachine } from './surroundings.ts'
+import { inspectMachine } from './machine-facts.ts'
 
 const folder = mkdtempSync(join(tmpdir(), 'watchdog-config-'))
 afterAll(() => rmSync(folder, { recursive: true }))
@@ -63,8 +63,8 @@ describe('loadConfiguration', () => {
     writeFileSync(file, 'mode: dry-run\n')
     chmodSync(file, 0o666)
     const loaded = loadConfiguration({ file, env: {} })
-    expect(loaded.ok && risks(loaded.configuration, inspectMachine()).map(({ code }) => code)).toContain(
-      'file-writable',
-    )
+    expect(
+      loaded.ok && findConfigurationRisks(loaded.configuration, inspectMachine()).map(({ code }) => code),
+    ).toContain('file-writable')
   })
 })

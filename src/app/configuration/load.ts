@@ -1,10 +1,10 @@
 import { existsSync } from 'node:fs'
 import { definedVariableNames, type Environment } from '../../config/environment/variables.ts'
 import { type LoadResult, loadConfiguration as load } from '../../config/load.ts'
-import { DEFAULT_CONFIG_FILES, locateFile } from '../../config/locate.ts'
+import { DEFAULT_CONFIG_FILES, locateConfigFile } from '../../config/locate.ts'
 import { REGISTRIES } from '../registry.ts'
 import { readConfigurationFile } from './read-file.ts'
-import { addServiceEnvironment } from './service.ts'
+import { addServiceEnvironment } from './systemd-service.ts'
 
 export type LoadOptions = {
   /** The value of `--config`. It defaults to PROXMOX_WATCHDOG_CONFIG, then to the first standard path that exists. */
@@ -17,16 +17,16 @@ export type LoadOptions = {
 /** Loads the configuration from the file and the environment, and reports all problems at once. */
 export function loadConfiguration({ file, text, env }: LoadOptions): LoadResult {
   if (text !== undefined) return load({ file, text, env }, REGISTRIES)
-  const located = locateFile(file, env, existsSync)
+  const located = locateConfigFile(file, env, existsSync)
   if (located.how === 'none') {
     if (definedVariableNames(env).length > 0) return load({ env }, REGISTRIES)
     const message = `no configuration found: neither ${DEFAULT_CONFIG_FILES.join(' nor ')} exists; run \`proxmox-watchdog setup\` to create one, or pass its path with --config`
     return { ok: false, problems: [{ path: '', message }] }
   }
   addServiceEnvironment(located.file, env)
-  const read = readConfigurationFile(located.file)
-  if (read.ok) return load({ file: located.file, text: read.text, env }, REGISTRIES)
-  const by = located.how === 'named' && located.by !== '--config' ? ` named by ${located.by}` : ''
-  const message = `the configuration${by} cannot be read: ${read.sentence}`
+  const result = readConfigurationFile(located.file)
+  if (result.ok) return load({ file: located.file, text: result.text, env }, REGISTRIES)
+  const originSuffix = located.how === 'named' && located.by !== '--config' ? ` named by ${located.by}` : ''
+  const message = `the configuration${originSuffix} cannot be read: ${result.sentence}`
   return { ok: false, problems: [{ file: located.file, path: '', message }] }
 }

@@ -1,6 +1,6 @@
-import { type DecodedText, decodeConfigurationFile } from '../../config/saved-text.ts'
+import { type DecodedText, decodeConfigurationFile } from '../../config/text-encoding.ts'
 import { MAX_FILE_BYTES, tooLargeMessage } from '../../config/yaml/document.ts'
-import { durationText } from '../../core/phrase.ts'
+import { formatDurationText } from '../../core/format.ts'
 import { readFileBounded } from '../../io/process/read-bounded.ts'
 
 /** The timeout for reading from a pipe, as in `--config <(sops -d ...)`. */
@@ -12,7 +12,7 @@ const READ_ERROR_MESSAGES: Readonly<Record<string, string>> = {
   EISDIR: 'it is a folder',
   ENOTDIR: 'part of its path is not a folder',
   ELOOP: 'it is a symbolic link to itself',
-  ETIMEDOUT: `it is a pipe, and reading from it timed out after ${durationText(PIPE_READ_TIMEOUT_MS)}`,
+  ETIMEDOUT: `it is a pipe, and reading from it timed out after ${formatDurationText(PIPE_READ_TIMEOUT_MS)}`,
 }
 
 /** Reads a configuration file, up to the maximum size. It never throws. */

@@ -5,7 +5,7 @@ import type { LoadResult } from '../../config/load.ts'
 import type { Path } from '../../config/path.ts'
 import { formatProblem, type Problem } from '../../config/problem.ts'
 import { Secret } from '../../config/secret.ts'
-import { durationText } from '../../core/phrase.ts'
+import { formatDurationText } from '../../core/format.ts'
 import type { Result } from '../../core/result.ts'
 
 /** The result of reading the configuration in the background. */
@@ -17,13 +17,13 @@ type ReaderReply = { readonly addedEnv: Readonly<Record<string, string>> } & Res
 }>
 
 /** The timeout is generous because parsing a configuration with 20,000 hosts takes half a minute on a small machine. */
-const MAX_READ_MS = 300_000
+const READ_TIMEOUT_MS = 300_000
 /** The heap limit is twice what is needed to parse 20,000 hosts with two power supplies each. */
 const MAX_HEAP_MIB = 1_024
 const MAX_PROBLEMS = 8
 const MAX_PROBLEM_CHARACTERS = 400
 
-const CHILD_SCRIPT = fileURLToPath(new URL('./reading.ts', import.meta.url))
+const CHILD_SCRIPT = fileURLToPath(new URL('./reader-process.ts', import.meta.url))
 /**
  * The child process is short-lived, so V8 is given a large young-generation heap to avoid frequent garbage collections.
  */
@@ -43,30 +43,30 @@ export function readInChildProcess(
   signal: AbortSignal,
 ): Promise<ReloadedConfiguration> {
   const { promise, resolve } = Promise.withResolvers<ReloadedConfiguration>()
-  const refuse = (sentence: string) => resolve({ ok: false, sentence })
+  const fail = (sentence: string) => resolve({ ok: false, sentence })
   const child = fork(CHILD_SCRIPT, file === undefined ? [] : [file], {
     env,
     execArgv: NODE_FLAGS,
     serialization: 'advanced',
     stdio: ['ignore', 'ignore', 'ignore', 'ipc'],
   })
-  const late = setTimeout(() => {
-    refuse(`reading the configuration timed out after ${durationText(MAX_READ_MS)}.`)
-  }, MAX_READ_MS)
-  const stopped = () => refuse('the watchdog is stopping.')
-  signal.addEventListener('abort', stopped, { once: true })
-  if (signal.aborted) stopped()
-  child.on('message', (answer: ReaderReply) => {
-    Object.assign(env, answer.addedEnv)
-    resolve(decodeReply(answer))
+  const timer = setTimeout(() => {
+    fail(`reading the configuration timed out after ${formatDurationText(READ_TIMEOUT_MS)}.`)
+  }, READ_TIMEOUT_MS)
+  const onAbort = () => fail('the watchdog is stopping.')
+  signal.addEventListener('abort', onAbort, { once: true })
+  if (signal.aborted) onAbort()
+  child.on('message', (reply: ReaderReply) => {
+    Object.assign(env, reply.addedEnv)
+    resolve(decodeReply(reply))
   })
-  child.on('error', ({ message }) => refuse(`could not read the configuration in a separate process (${message}).`))
+  child.on('error', ({ message }) => fail(`could not read the configuration in a separate process (${message}).`))
   child.on('exit', () =>
-    refuse(`the process reading the configuration was killed or needed more than ${MAX_HEAP_MIB} MiB of memory.`),
+    fail(`the process reading the configuration was killed or needed more than ${MAX_HEAP_MIB} MiB of memory.`),
   )
   return promise.finally(() => {
-    clearTimeout(late)
-    signal.removeEventListener('abort', stopped)
+    clearTimeout(timer)
+    signal.removeEventListener('abort', onAbort)
     child.kill('SIGKILL')
   })
 }
@@ -75,45 +75,49 @@ export function readInChildProcess(
  * Builds the reply of the child process. Only plain data can cross the IPC channel, so secrets are sent as references
  * together with their paths.
  */
-export function encodeReply(loaded: LoadResult, before: ReadonlySet<string>, env: NodeJS.ProcessEnv): ReaderReply {
-  const added = Object.entries(env).filter((entry): entry is [string, string] => !before.has(entry[0]))
+export function encodeReply(
+  loaded: LoadResult,
+  initialEnvNames: ReadonlySet<string>,
+  env: NodeJS.ProcessEnv,
+): ReaderReply {
+  const added = Object.entries(env).filter((entry): entry is [string, string] => !initialEnvNames.has(entry[0]))
   const addedEnv = Object.fromEntries(added)
   if (!loaded.ok) return { ok: false, sentence: summarizeProblems(loaded.problems), addedEnv }
   const { configuration } = loaded
-  return { ok: true, configuration, secrets: secretPaths(configuration, []), addedEnv }
+  return { ok: true, configuration, secrets: findSecretPaths(configuration, []), addedEnv }
 }
 
-export function decodeReply(answer: ReaderReply): ReloadedConfiguration {
-  if (!answer.ok) return { ok: false, sentence: answer.sentence }
-  return { ok: true, configuration: restoreSecrets(answer.configuration, answer.secrets) }
+export function decodeReply(reply: ReaderReply): ReloadedConfiguration {
+  if (!reply.ok) return { ok: false, sentence: reply.sentence }
+  return { ok: true, configuration: restoreSecrets(reply.configuration, reply.secrets) }
 }
 
 /** Shortens a list of problems to fit one log message, because a badly broken file has a problem on every line. */
 export function summarizeProblems(problems: readonly Problem[]): string {
-  const sentences = problems.slice(0, MAX_PROBLEMS).map((problem) => {
-    const sentence = formatProblem(problem)
-    return sentence.length > MAX_PROBLEM_CHARACTERS ? `${sentence.slice(0, MAX_PROBLEM_CHARACTERS)}...` : sentence
+  const messages = problems.slice(0, MAX_PROBLEMS).map((problem) => {
+    const message = formatProblem(problem)
+    return message.length > MAX_PROBLEM_CHARACTERS ? `${message.slice(0, MAX_PROBLEM_CHARACTERS)}...` : message
   })
   if (problems.length > MAX_PROBLEMS) {
-    sentences.push(`And ${problems.length - MAX_PROBLEMS} more; \`proxmox-watchdog config check\` lists them all.`)
+    messages.push(`And ${problems.length - MAX_PROBLEMS} more; \`proxmox-watchdog config check\` lists them all.`)
   }
-  return sentences.join(' ')
+  return messages.join(' ')
 }
 
-function secretPaths(value: unknown, path: Path): Path[] {
+function findSecretPaths(value: unknown, path: Path): Path[] {
   if (value instanceof Secret) return [path]
   if (typeof value !== 'object' || value === null) return []
-  return Object.entries(value).flatMap(([key, inner]) => secretPaths(inner, [...path, key]))
+  return Object.entries(value).flatMap(([key, child]) => findSecretPaths(child, [...path, key]))
 }
 
 /** Restores the Secret objects that arrived as plain data. */
-function restoreSecrets(configuration: Configuration, places: readonly Path[]): Configuration {
-  for (const place of places) {
-    let holder = configuration as unknown as Record<string, unknown>
-    for (const step of place.slice(0, -1)) holder = holder[step] as Record<string, unknown>
-    const last = place.at(-1) as string
-    const { source, form } = holder[last] as Secret
-    holder[last] = new Secret(source, form)
+function restoreSecrets(configuration: Configuration, paths: readonly Path[]): Configuration {
+  for (const path of paths) {
+    let parent = configuration as unknown as Record<string, unknown>
+    for (const key of path.slice(0, -1)) parent = parent[key] as Record<string, unknown>
+    const lastKey = path.at(-1) as string
+    const { source, form } = parent[lastKey] as Secret
+    parent[lastKey] = new Secret(source, form)
   }
   return configuration
 }

@@ -3,7 +3,7 @@ import { folderWith, StrictRegistry } from '../../../test/images/strict-registry
 import { openStore } from '../../store/open.ts'
 import { SystemClock } from '../system-clock.ts'
 import { ImageService } from './image-service.ts'
-import { MAX_CHECK_MS, runCheck } from './run-check.ts'
+import { IMAGE_CHECK_TIMEOUT_MS, runImageCheck } from './run-check.ts'
 
 const DAY_MS = 86_400_000
 const SETTINGS = { paths: [], repositories: [], registries: [], ignore: [], everyMs: DAY_MS }
@@ -21,9 +21,9 @@ test('after a restart, images are neither checked early nor reported again, and 
   const opened = openStore({ directory: folderWith({}), now: clock.now })
   if (!opened.ok) throw new Error(opened.sentence)
   onTestFinished(() => opened.store.close())
-  const feed = vi.fn()
+  const dispatch = vi.fn()
   const start = async () => {
-    const service = new ImageService({ clock, store: opened.store.alerts, feed })
+    const service = new ImageService({ clock, store: opened.store.alerts, dispatch })
     onTestFinished(() => service.use(undefined))
     await service.use(settings)
     await expect.poll(() => service.last?.checkedMs).toBe(wallMs)
@@ -37,13 +37,13 @@ test('after a restart, images are neither checked early nor reported again, and 
   registry.tags.delete('db:old')
   wallMs += DAY_MS
   await expect.poll(() => restarted.last?.checkedMs).toBe(wallMs)
-  expect(feed.mock.calls.map(([{ code }]) => code)).toEqual(['image-update', 'image-missing'])
+  expect(dispatch.mock.calls.map(([{ code }]) => code)).toEqual(['image-update', 'image-missing'])
 })
 
 test('an image check that takes too long is aborted and reported', async () => {
   vi.useFakeTimers()
   onTestFinished(() => void vi.useRealTimers())
-  const report = runCheck(SETTINGS, { updates: true }, new AbortController().signal)
-  vi.advanceTimersByTime(MAX_CHECK_MS)
+  const report = runImageCheck(SETTINGS, { updates: true }, new AbortController().signal)
+  vi.advanceTimersByTime(IMAGE_CHECK_TIMEOUT_MS)
   expect((await report).unread).toEqual([{ place: 'all files', why: expect.stringContaining('longer than 30 min') }])
 })

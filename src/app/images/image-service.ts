@@ -1,13 +1,13 @@
 import type { Configuration } from '../../config/configuration.ts'
-import { EMPTY_IMAGE_CHECK_HISTORY, type ImageCheckHistory, unreportedImageNotices } from '../../core/images/news.ts'
+import { collectNewImageNotices, EMPTY_IMAGE_CHECK_HISTORY, type ImageCheckHistory } from '../../core/images/notices.ts'
 import type { ImageCheck } from '../../core/images/types.ts'
 import type { Input } from '../../core/state/types.ts'
 import type { AlertStore } from '../../ports/alert-store.ts'
 import type { Clock } from '../../ports/clock.ts'
 import type { LeaderGate } from '../../ports/pair.ts'
-import { runCheck } from './run-check.ts'
+import { runImageCheck } from './run-check.ts'
 
-type ImageServiceParts = {
+type ImageServiceDeps = {
   readonly clock: Clock
   readonly store: Pick<AlertStore, 'transact'>
   /**
@@ -15,7 +15,7 @@ type ImageServiceParts = {
    * findings as reported without sending them.
    */
   readonly gate?: LeaderGate
-  readonly feed: (input: Input) => void
+  readonly dispatch: (input: Input) => void
 }
 type ImageCheckSettings = NonNullable<Configuration['images']>
 /** The stored result of a check. `settings` holds the JSON of the settings that were used. */
@@ -26,14 +26,14 @@ const DUE_CHECK_INTERVAL_MS = 10 * 60_000
 
 /** Checks the configured images periodically, keeps the schedule across restarts, and reports each finding once. */
 export class ImageService {
-  readonly #parts: ImageServiceParts
+  readonly #deps: ImageServiceDeps
   #lastCheck: StoredCheck | undefined
   #checkLoop: { readonly settings: string; readonly stop: AbortController; readonly done: Promise<void> } | undefined
 
-  constructor(parts: ImageServiceParts) {
-    this.#parts = parts
-    const read = parts.store.transact((rows) => rows.kept('images'))
-    this.#lastCheck = read.ok ? (read.value[0]?.[1] as StoredCheck | undefined) : undefined
+  constructor(deps: ImageServiceDeps) {
+    this.#deps = deps
+    const result = deps.store.transact((rows) => rows.kept('images'))
+    this.#lastCheck = result.ok ? (result.value[0]?.[1] as StoredCheck | undefined) : undefined
   }
 
   get last(): ImageCheck | undefined {
@@ -50,7 +50,7 @@ export class ImageService {
   }
 
   async #run(settings: ImageCheckSettings, signal: AbortSignal): Promise<void> {
-    const { clock, gate } = this.#parts
+    const { clock, gate } = this.#deps
     while (!signal.aborted) {
       const ageMs = Math.abs(clock.now().wallMs - (this.#lastCheck?.checkedMs ?? 0))
       const isDue = this.#lastCheck?.settings !== JSON.stringify(settings) || ageMs >= settings.everyMs
@@ -60,16 +60,16 @@ export class ImageService {
   }
 
   async #check(settings: ImageCheckSettings, signal: AbortSignal): Promise<void> {
-    const { clock, store, feed } = this.#parts
-    const report = await runCheck(
+    const { clock, store, dispatch } = this.#deps
+    const report = await runImageCheck(
       settings,
       { updates: true, pausedUntilMs: this.#lastCheck?.report.pausedUntilMs },
       signal,
     )
     if (signal.aborted) return
-    const { news, memory } = unreportedImageNotices(report, this.#lastCheck?.memory ?? EMPTY_IMAGE_CHECK_HISTORY)
-    for (const each of news) {
-      feed({ kind: 'noted', ...each })
+    const { news, memory } = collectNewImageNotices(report, this.#lastCheck?.memory ?? EMPTY_IMAGE_CHECK_HISTORY)
+    for (const notice of news) {
+      dispatch({ kind: 'noted', ...notice })
       // The delay gives each notification its own timestamp, because notifications with the same name are distinguished
       // only by their timestamps.
       await clock.sleep(5)

@@ -2,7 +2,7 @@ import { mkdtemp, rm } from 'node:fs/promises'
 import { tmpdir } from 'node:os'
 import { basename, join } from 'node:path'
 import type { CheckRequest } from '../../clients/images/check.ts'
-import { clone } from '../../clients/images/clone.ts'
+import { cloneRepository } from '../../clients/images/clone.ts'
 import type { Configuration } from '../../config/configuration.ts'
 import { type Revealable, SecretMissing } from '../../config/secret.ts'
 import type { ImageReport, LocatedProblem } from '../../core/images/types.ts'
@@ -10,12 +10,12 @@ import { runInSubprocess } from '../../io/process/run-in-child.ts'
 
 export type ImageSettings = Omit<NonNullable<Configuration['images']>, 'everyMs'>
 
-const CHILD_SCRIPT = new URL('./checking.ts', import.meta.url)
-export const MAX_CHECK_MS = 30 * 60_000
+const CHILD_SCRIPT = new URL('./check-process.ts', import.meta.url)
+export const IMAGE_CHECK_TIMEOUT_MS = 30 * 60_000
 const MAX_HEAP_MIB = 512
 
 /** Clones the repositories, then checks them and the local paths. Failures are included in the report. */
-export async function runCheck(
+export async function runImageCheck(
   settings: ImageSettings,
   options: Pick<CheckRequest, 'updates' | 'pausedUntilMs'> & Partial<Pick<CheckRequest, 'registries'>>,
   signal: AbortSignal,
@@ -23,7 +23,7 @@ export async function runCheck(
   const unread: LocatedProblem[] = []
   const sources = settings.paths.map((path) => ({ path, name: path }))
   const clones: string[] = []
-  for (const { url, branch, ...account } of settings.repositories) {
+  for (const { url, branch, ...credentials } of settings.repositories) {
     const path = await mkdtemp(join(tmpdir(), 'watchdog-images-')).catch(() => undefined)
     if (path === undefined) {
       unread.push({
@@ -33,12 +33,12 @@ export async function runCheck(
       continue
     }
     clones.push(path)
-    const cloned = await clone({ url, branch, ...loginOf(account, url, unread) }, path, signal)
+    const cloned = await cloneRepository({ url, branch, ...resolveLogin(credentials, url, unread) }, path, signal)
     if (cloned.ok) sources.push({ path, name: basename(url, '.git') })
     else unread.push({ place: url, why: cloned.sentence })
   }
   const registries = settings.registries.map(({ username, password, ...access }) => {
-    return { ...access, ...loginOf({ username, password }, access.registry, unread) }
+    return { ...access, ...resolveLogin({ username, password }, access.registry, unread) }
   })
   const request: CheckRequest = {
     ...options,
@@ -46,20 +46,24 @@ export async function runCheck(
     registries: [...(options.registries ?? []), ...registries],
     ignore: settings.ignore,
   }
-  const asked = await runInSubprocess<ImageReport>(CHILD_SCRIPT, request, {
-    timeoutMs: MAX_CHECK_MS,
+  const result = await runInSubprocess<ImageReport>(CHILD_SCRIPT, request, {
+    timeoutMs: IMAGE_CHECK_TIMEOUT_MS,
     heapMib: MAX_HEAP_MIB,
     signal,
   })
   await Promise.allSettled(clones.map((path) => rm(path, { recursive: true, force: true })))
-  if (asked.ok) return { ...asked.answer, unread: [...unread, ...asked.answer.unread] }
-  unread.push({ place: 'all files', why: `The check ${asked.sentence}. Try checking fewer directories.` })
+  if (result.ok) return { ...result.answer, unread: [...unread, ...result.answer.unread] }
+  unread.push({ place: 'all files', why: `The check ${result.sentence}. Try checking fewer directories.` })
   return { images: [], skipped: [], unread, pausedUntilMs: options.pausedUntilMs ?? {} }
 }
 
-type Account = { readonly username?: string; readonly password?: Revealable }
+type Credentials = { readonly username?: string; readonly password?: Revealable }
 
-function loginOf({ username, password }: Account, place: string, unread: LocatedProblem[]): { login?: string } {
+function resolveLogin(
+  { username, password }: Credentials,
+  place: string,
+  unread: LocatedProblem[],
+): { login?: string } {
   try {
     return password === undefined ? {} : { login: `${username}:${password.reveal()}` }
   } catch (error) {

@@ -22,14 +22,14 @@ export class LabChannel {
   readonly #server: ChannelServer
   readonly #headlines = new Map<string, string>()
 
-  private constructor(manners: DiscordEmulator, server: ChannelServer) {
-    this.#discord = manners
+  private constructor(discord: DiscordEmulator, server: ChannelServer) {
+    this.#discord = discord
     this.#server = server
   }
 
   static async open(address: string): Promise<LabChannel> {
-    const manners = new DiscordEmulator()
-    return new LabChannel(manners, await ChannelServer.open(manners, address))
+    const discord = new DiscordEmulator()
+    return new LabChannel(discord, await ChannelServer.open(discord, address))
   }
 
   /** Writes the webhook URL to a private file, because the URL is a secret. */
@@ -41,22 +41,22 @@ export class LabChannel {
     return this.#server.url
   }
 
-  order(order: ChannelCommand): { readonly ok: true; readonly sentence: string } {
-    const [mode, sentence] = CHANNEL_COMMANDS[order]
+  order(command: ChannelCommand): { readonly ok: true; readonly sentence: string } {
+    const [mode, sentence] = CHANNEL_COMMANDS[command]
     this.#server.mode = mode
     return { ok: true, sentence }
   }
 
   /** Calls `report` for each new or edited message. Returns a function that unsubscribes. */
-  onArrival(report: (arrival: ChannelUpdate) => void): () => void {
+  onArrival(report: (update: ChannelUpdate) => void): () => void {
     return this.#server.watch(() => {
       for (const { id, content, embeds } of this.#discord.messages) {
-        const before = this.#headlines.get(id)
+        const previousText = this.#headlines.get(id)
         const text = content === '' ? embeds.map(({ title = '' }) => title).join(' / ') : content.replaceAll('**', '')
         // Edits that leave the headline unchanged are not worth reporting.
-        if (text === before) continue
+        if (text === previousText) continue
         this.#headlines.set(id, text)
-        report({ how: before === undefined ? 'posted' : 'changed', text })
+        report({ how: previousText === undefined ? 'posted' : 'changed', text })
       }
     })
   }

@@ -5,11 +5,11 @@ import { expect, test } from 'vitest'
 import { formatProblems } from '../../config/problem.ts'
 import { LAB_CREDENTIALS, startLab } from '../../lab/servers/index.ts'
 import { STRIP_KINDS } from '../../lab/servers/switches/kinds.ts'
-import { claimNetwork, FREE_PORTS } from '../../lab/testing/network.ts'
+import { FREE_PORTS, reserveSubnet } from '../../lab/testing/network.ts'
 import { homeLab } from '../../lab/world/index.ts'
 import { loadConfiguration } from '../configuration/load.ts'
 import { lookUpDriver, REGISTRIES } from '../registry.ts'
-import { labConfiguration } from './lab-configuration.ts'
+import { renderLabConfiguration } from './lab-configuration.ts'
 import { labPaths } from './lab-directory.ts'
 
 test.for([...STRIP_KINDS])(
@@ -17,11 +17,11 @@ test.for([...STRIP_KINDS])(
   async ([, kind], context) => {
     const directory = mkdtempSync(join(tmpdir(), 'watchdog-strip-'))
     context.onTestFinished(() => rmSync(directory, { recursive: true }))
-    const lab = await startLab({ ...kind.options, spec: homeLab(), network: await claimNetwork(), ports: FREE_PORTS })
+    const lab = await startLab({ ...kind.options, spec: homeLab(), network: await reserveSubnet(), ports: FREE_PORTS })
     context.onTestFinished(() => lab.stop())
     const paths = labPaths(directory)
     writeFileSync(paths.password, LAB_CREDENTIALS.password)
-    const loaded = loadConfiguration({ file: 'lab.yaml', text: labConfiguration(lab, paths, 8000, 1), env: {} })
+    const loaded = loadConfiguration({ file: 'lab.yaml', text: renderLabConfiguration(lab, paths, 8000, 1), env: {} })
     if (!loaded.ok) throw new Error(formatProblems(loaded.problems))
     const { hosts, powerDevices } = loaded.configuration
 

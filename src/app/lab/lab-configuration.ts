@@ -16,10 +16,10 @@ import { scaleTimeout } from './pace.ts'
 const PROBE_TIMEOUT_MS = 300
 const STRIP_TIMEOUT_MS = 400
 const CHANNEL_TIMEOUT_MS = 2_000
-const NAS = 'nas'
+const NAS_HOST_NAME = 'nas'
 
 /** Returns the watchdog's configuration file for the lab, written as it would be for real hardware. */
-export function labConfiguration(
+export function renderLabConfiguration(
   lab: Lab,
   paths: Pick<LabPaths, 'state' | 'password' | 'webhook' | 'apiToken' | 'upsPassword'> &
     Partial<Pick<LabPaths, 'pbsToken'>>,
@@ -28,7 +28,7 @@ export function labConfiguration(
 ): string {
   const timeout = (ms: number) => `timeout: ${scaleTimeout(pace, ms)}ms`
   const { hosts, gateway } = lab.state()
-  const power = powerDevices(lab, paths.password, `${scaleTimeout(pace, STRIP_TIMEOUT_MS)}ms`)
+  const power = buildPowerDevices(lab, paths.password, `${scaleTimeout(pace, STRIP_TIMEOUT_MS)}ms`)
   const lines = [
     '# `proxmox-watchdog lab` rewrites this file at each start. It uses high ports so that it does not need root.',
     'mode: act',
@@ -48,7 +48,7 @@ export function labConfiguration(
     'hosts:',
   ]
   for (const host of hosts) {
-    const { device, outlet } = outletRefOf(lab, host.name)
+    const { device, outlet } = getLabOutletRef(lab, host.name)
     lines.push(
       `  - name: ${host.name}`,
       `    address: ${host.address}`,
@@ -56,14 +56,16 @@ export function labConfiguration(
       '    probes:',
       `      - tcp: { port: ${host.bannerPort}, banner: "SSH-2.0-", ${timeout(PROBE_TIMEOUT_MS)} }`,
       `      - https: { port: ${host.httpsPort}, ${timeout(PROBE_TIMEOUT_MS)} }`,
-      ...(host.name === NAS ? [] : [`    power: [{ device: ${device}${outlet === '' ? '' : `, outlet: ${outlet}`} }]`]),
+      ...(host.name === NAS_HOST_NAME
+        ? []
+        : [`    power: [{ device: ${device}${outlet === '' ? '' : `, outlet: ${outlet}`} }]`]),
     )
   }
   return `${lines.join('\n')}\n`
 }
 
 /** Returns the device and outlet that power a host. With Home Assistant, each outlet is a separate device. */
-export function outletRefOf(lab: Lab, host: string): DeviceRef {
+export function getLabOutletRef(lab: Lab, host: string): DeviceRef {
   const index = lab.world.hosts.find(({ name }) => name === host)?.supplies[0]?.index ?? 0
   const outlet = outletName(lab, index)
   return { device: outlet === '' ? `${host}-plug` : 'strip', outlet }
@@ -73,7 +75,7 @@ function outletName(lab: Lab, index: number): string {
   return lab.switchServer('strip')?.outletName(index) ?? String(index)
 }
 
-function powerDevices(lab: Lab, passwordFile: string, timeout: string): object[] {
+function buildPowerDevices(lab: Lab, passwordFile: string, timeout: string): object[] {
   const password = { file: passwordFile }
   const outlets = [
     { outlet: Number(outletName(lab, 3)), label: 'unused' },
@@ -99,9 +101,9 @@ function powerDevices(lab: Lab, passwordFile: string, timeout: string): object[]
   const timing = { timeout, verifyWithin: timeout }
   if (server.outletName(0) !== '') return [{ name: 'strip', ...server.settings(password), ...timing, outlets }]
   return lab.world.hosts
-    .filter(({ name }) => name !== NAS)
+    .filter(({ name }) => name !== NAS_HOST_NAME)
     .map(({ name, supplies }) => ({
-      name: outletRefOf(lab, name).device,
+      name: getLabOutletRef(lab, name).device,
       ...server.settings(password, supplies[0]?.index),
       ...timing,
     }))
@@ -130,7 +132,7 @@ function proxmoxSection(lab: Lab, tokenFile: string): string[] {
             `    ssh: { keyFile: /dev/null, port: ${nodeHosts[0]?.bannerPort} }`,
             '    endpoints:',
             ...nodeHosts.map(({ name, address, httpsPort }) => {
-              const { fingerprint256 } = new X509Certificate(lab.proxmox().certificateOf(name))
+              const { fingerprint256 } = new X509Certificate(lab.proxmox().getCertificate(name))
               return `      - { node: ${name}, url: "https://${address}:${httpsPort}", tls: { fingerprint: "${fingerprint256}" } }`
             }),
           ]

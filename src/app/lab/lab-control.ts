@@ -3,7 +3,7 @@ import { z } from 'zod'
 import { parseJson } from '../../core/json.ts'
 import { exchange } from '../../io/http-client/exchange.ts'
 import type { Lab } from '../../lab/servers/index.ts'
-import { PBS_FAULTS, type PbsFault } from '../../lab/servers/pbs/answers.ts'
+import { PBS_FAULTS, type PbsFault } from '../../lab/servers/pbs/routes.ts'
 import type { SimulatedNodes } from '../../lab/servers/simulated-nodes.ts'
 import {
   DISK_ACTIONS,
@@ -62,33 +62,33 @@ export type LabControlCommand =
 
 /** Accepts lab commands on a Unix socket that belongs to the current user. */
 export function serveLabControl(lab: Lab, channel: LabChannel, nodes: SimulatedNodes, socket: string): Promise<Server> {
-  const carryOut = (order: LabControlCommand) => {
-    if (order.kind === 'new-updates') return nodes.publishUpdates()
-    if (order.kind === 'pbs') {
+  const execute = (command: LabControlCommand) => {
+    if (command.kind === 'new-updates') return nodes.publishUpdates()
+    if (command.kind === 'pbs') {
       const sentence = 'This lab has no Backup Server. Start it with: proxmox-watchdog lab --pbs'
-      return lab.backupServer()?.cause(order.fault) ?? { ok: false, sentence }
+      return lab.backupServer()?.cause(command.fault) ?? { ok: false, sentence }
     }
-    return isChannelCommand(order) ? channel.order(order.kind) : lab.act(order)
+    return isChannelCommand(command) ? channel.order(command.kind) : lab.act(command)
   }
-  const server = createServer((incoming, outgoing) => void handleControlRequest(carryOut, incoming, outgoing))
+  const server = createServer((incoming, outgoing) => void handleControlRequest(execute, incoming, outgoing))
   return new Promise((resolve, reject) => {
     server.once('error', reject)
     server.listen(socket, () => resolve(server))
   })
 }
 
-function isChannelCommand(order: LabControlCommand): order is { readonly kind: ChannelCommand } {
-  return order.kind in CHANNEL_COMMANDS
+function isChannelCommand(command: LabControlCommand): command is { readonly kind: ChannelCommand } {
+  return command.kind in CHANNEL_COMMANDS
 }
 
 type LabControlResult = { readonly ok: boolean; readonly sentence: string }
 
 async function handleControlRequest(
-  carryOut: (order: LabControlCommand) => LabControlResult | Promise<LabControlResult>,
+  execute: (command: LabControlCommand) => LabControlResult | Promise<LabControlResult>,
   incoming: IncomingMessage,
   outgoing: ServerResponse,
 ): Promise<void> {
-  const answer = (status: number, ok: boolean, sentence: string) => {
+  const respond = (status: number, ok: boolean, sentence: string) => {
     outgoing.writeHead(status, { 'content-type': 'application/json' })
     outgoing.end(JSON.stringify({ ok, sentence }))
   }
@@ -97,27 +97,30 @@ async function handleControlRequest(
     let bytes = 0
     for await (const chunk of incoming as AsyncIterable<Buffer>) {
       bytes += chunk.length
-      if (bytes > MAX_COMMAND_BYTES) return answer(413, false, 'The lab command is too large.')
+      if (bytes > MAX_COMMAND_BYTES) return respond(413, false, 'The lab command is too large.')
       chunks.push(chunk)
     }
-    const order = COMMAND_SCHEMA.safeParse(JSON.parse(Buffer.concat(chunks).toString('utf8')))
-    if (!order.success) return answer(400, false, 'Unknown lab command.')
-    const result = await carryOut(order.data as LabControlCommand)
-    answer(200, result.ok, result.sentence)
+    const command = COMMAND_SCHEMA.safeParse(JSON.parse(Buffer.concat(chunks).toString('utf8')))
+    if (!command.success) return respond(400, false, 'Unknown lab command.')
+    const result = await execute(command.data as LabControlCommand)
+    respond(200, result.ok, result.sentence)
   } catch (error) {
-    answer(500, false, `The lab command failed: ${error instanceof Error ? error.message : String(error)}`)
+    respond(500, false, `The lab command failed: ${error instanceof Error ? error.message : String(error)}`)
   }
 }
 
 /** Sends a command to the running lab. Returns `unavailable` if no lab is running. */
 export async function sendLabCommand(
   socket: string,
-  order: LabControlCommand,
+  command: LabControlCommand,
 ): Promise<LabControlResult | 'unavailable'> {
-  const open = () => request({ socketPath: socket, method: 'POST', path: '/act' })
-  const end = await exchange(open, { body: JSON.stringify(order), maxBytes: Number.POSITIVE_INFINITY })
-  if (!end.ok) return 'unavailable'
+  const createRequest = () => request({ socketPath: socket, method: 'POST', path: '/act' })
+  const response = await exchange(createRequest, { body: JSON.stringify(command), maxBytes: Number.POSITIVE_INFINITY })
+  if (!response.ok) return 'unavailable'
   return (
-    RESULT_SCHEMA.safeParse(parseJson(end.text)).data ?? { ok: false, sentence: 'The lab sent an invalid response.' }
+    RESULT_SCHEMA.safeParse(parseJson(response.text)).data ?? {
+      ok: false,
+      sentence: 'The lab sent an invalid response.',
+    }
   )
 }

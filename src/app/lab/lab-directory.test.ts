@@ -34,7 +34,7 @@ afterEach(async () => {
 
 const foreign = () => {
   const found = checkLabSocket(paths, socket)
-  return found.there ? found.foreign : 'nothing'
+  return found.exists ? found.foreign : 'nothing'
 }
 
 describe('the lab directory', () => {

@@ -26,18 +26,18 @@ export type RunningLabs = {
  * Finds the current user's labs that accept connections on the given socket. It never connects to a socket that another
  * user could have planted.
  */
-export async function runningLabs(
+export async function findRunningLabs(
   env: NodeJS.ProcessEnv,
-  socketOf: (paths: LabPaths) => string = ({ socket }) => socket,
+  getSocketPath: (paths: LabPaths) => string = ({ socket }) => socket,
 ): Promise<RunningLabs> {
   const running: number[] = []
   const foreign: string[] = []
   for (let number = 1; number <= MAX_LABS; number++) {
     const paths = labPaths(labDirectory(env, number))
-    const found = checkLabSocket(paths, socketOf(paths))
-    if (!found.there) continue
+    const found = checkLabSocket(paths, getSocketPath(paths))
+    if (!found.exists) continue
     if (found.foreign !== undefined) foreign.push(found.foreign)
-    else if (await acceptsConnections(socketOf(paths))) running.push(number)
+    else if (await acceptsConnections(getSocketPath(paths))) running.push(number)
   }
   return { running, foreign }
 }
@@ -84,10 +84,10 @@ export function labPaths(directory: string): LabPaths {
 }
 
 /** Whether a lab's socket exists. If it cannot be trusted, `foreign` is a sentence that explains why. */
-export type LabSocketCheck = { readonly there: false } | { readonly there: true; readonly foreign?: string }
+export type LabSocketCheck = { readonly exists: false } | { readonly exists: true; readonly foreign?: string }
 
 const GROUP_OR_OTHER_WRITE = 0o022
-const STICKY = 0o1000
+const STICKY_BIT = 0o1000
 
 /**
  * Checks a lab's socket before it is used. The directory name is predictable, and under /tmp any user can create it
@@ -95,24 +95,24 @@ const STICKY = 0o1000
  * between them.
  */
 export function checkLabSocket({ directory }: LabPaths, socket: string): LabSocketCheck {
-  const open = isReplaceableByOthers(dirname(directory))
-  const steps = relative(directory, socket).split(sep)
+  const isParentWritable = isReplaceableByOthers(dirname(directory))
+  const segments = relative(directory, socket).split(sep)
   let path = directory
-  for (const [index, step] of ['', ...steps].entries()) {
-    path = join(path, step)
-    const found = lstatOrUndefined(path)
-    if (found === undefined) return { there: false }
-    const isLast = index === steps.length
-    const trouble = open ? `any user can write to ${dirname(directory)}` : distrustReason(found, isLast)
-    if (trouble !== undefined) return { there: true, foreign: distrustMessage(directory, path, trouble) }
+  for (const [index, segment] of ['', ...segments].entries()) {
+    path = join(path, segment)
+    const stats = lstatOrUndefined(path)
+    if (stats === undefined) return { exists: false }
+    const isLast = index === segments.length
+    const reason = isParentWritable ? `any user can write to ${dirname(directory)}` : findUntrustedReason(stats, isLast)
+    if (reason !== undefined) return { exists: true, foreign: formatUntrustedWarning(directory, path, reason) }
   }
-  return { there: true }
+  return { exists: true }
 }
 
 /** Reports whether other users could replace an entry of the directory. In /tmp, the sticky bit prevents that. */
 function isReplaceableByOthers(directory: string): boolean {
-  const found = lstatOrUndefined(directory)
-  return found !== undefined && (found.mode & GROUP_OR_OTHER_WRITE) !== 0 && (found.mode & STICKY) === 0
+  const stats = lstatOrUndefined(directory)
+  return stats !== undefined && (stats.mode & GROUP_OR_OTHER_WRITE) !== 0 && (stats.mode & STICKY_BIT) === 0
 }
 
 function lstatOrUndefined(path: string): Stats | undefined {
@@ -123,24 +123,24 @@ function lstatOrUndefined(path: string): Stats | undefined {
   }
 }
 
-function distrustReason(found: Stats, isSocket: boolean): string | undefined {
-  if (found.isSymbolicLink()) return 'it is a symbolic link'
-  if (found.uid !== currentUid()) return `it belongs to another user (${found.uid})`
-  if (isSocket) return found.isSocket() ? undefined : 'it is not a socket'
-  if (!found.isDirectory()) return 'it is not a folder'
-  return (found.mode & GROUP_OR_OTHER_WRITE) === 0 ? undefined : 'others can write to it'
+function findUntrustedReason(stats: Stats, isSocket: boolean): string | undefined {
+  if (stats.isSymbolicLink()) return 'it is a symbolic link'
+  if (stats.uid !== currentUid()) return `it belongs to another user (${stats.uid})`
+  if (isSocket) return stats.isSocket() ? undefined : 'it is not a socket'
+  if (!stats.isDirectory()) return 'it is not a folder'
+  return (stats.mode & GROUP_OR_OTHER_WRITE) === 0 ? undefined : 'others can write to it'
 }
 
-function distrustMessage(directory: string, path: string, trouble: string): string {
+function formatUntrustedWarning(directory: string, path: string, reason: string): string {
   const where = path === directory ? directory : `${path} in the lab's folder`
-  return `${where} cannot be trusted: ${trouble}. It will be ignored.`
+  return `${where} cannot be trusted: ${reason}. It will be ignored.`
 }
 
 /** Returns an error message if the lab directory is a symbolic link or belongs to another user. */
-export function directoryConflict({ directory }: LabPaths): string | undefined {
-  const found = lstatOrUndefined(directory)
-  if (found === undefined || (!found.isSymbolicLink() && found.uid === currentUid())) return undefined
-  return `${directory} cannot be used: ${distrustReason(found, false)}.`
+export function findDirectoryConflict({ directory }: LabPaths): string | undefined {
+  const stats = lstatOrUndefined(directory)
+  if (stats === undefined || (!stats.isSymbolicLink() && stats.uid === currentUid())) return undefined
+  return `${directory} cannot be used: ${findUntrustedReason(stats, false)}.`
 }
 
 /**
@@ -148,18 +148,18 @@ export function directoryConflict({ directory }: LabPaths): string | undefined {
  * belongs to another user is neither removed nor written to.
  */
 export function prepareLabDirectory(paths: LabPaths, password: string): string | undefined {
-  const found = lstatOrUndefined(paths.directory)
-  if (found !== undefined) {
-    const trouble = found.isSymbolicLink() || found.uid !== currentUid() ? distrustReason(found, false) : undefined
-    if (trouble !== undefined)
-      return `${paths.directory} cannot be trusted: ${trouble}. Remove it, or set XDG_RUNTIME_DIR.`
+  const stats = lstatOrUndefined(paths.directory)
+  if (stats !== undefined) {
+    const reason = stats.isSymbolicLink() || stats.uid !== currentUid() ? findUntrustedReason(stats, false) : undefined
+    if (reason !== undefined)
+      return `${paths.directory} cannot be trusted: ${reason}. Remove it, or set XDG_RUNTIME_DIR.`
     removeLabDirectory(paths)
   }
-  const above = dirname(paths.directory)
-  if (isReplaceableByOthers(above))
-    return `any user can write to ${above}. Set XDG_RUNTIME_DIR to a folder that you own.`
+  const parentDirectory = dirname(paths.directory)
+  if (isReplaceableByOthers(parentDirectory))
+    return `any user can write to ${parentDirectory}. Set XDG_RUNTIME_DIR to a folder that you own.`
   try {
-    mkdirSync(above, { recursive: true, mode: 0o700 })
+    mkdirSync(parentDirectory, { recursive: true, mode: 0o700 })
     // A recursive mkdir would accept a directory that another user has created since the check.
     mkdirSync(paths.directory, { mode: 0o700 })
   } catch (error) {

@@ -1,5 +1,5 @@
+import { formatList } from '../../core/format.ts'
 import { wrap } from '../../core/layout.ts'
-import { list } from '../../core/phrase.ts'
 import type { Event } from '../../core/state/types.ts'
 import type { ChannelUpdate } from './lab-channel.ts'
 
@@ -50,12 +50,12 @@ function stripProbeDetails(sentence: string): string {
 /** Prints one line per event, with a timestamp in simulated time. */
 export class Narrator {
   /** Whether edits of Discord messages are printed. The guided tour hides them to keep its output short. */
-  showsEdits = true
+  showEdits = true
   readonly #write: (text: string) => void
   readonly #paint: ColourFunction
   readonly #columns: number
   readonly #startMs: number
-  #awaitedHosts = new Set<string>()
+  #pendingHosts = new Set<string>()
   #groupedHosts: readonly string[] = []
 
   constructor(options: {
@@ -73,7 +73,7 @@ export class Narrator {
   /** Combines the first `host-up` events of these hosts into one line, which is printed once all of them are up. */
   groupFirstHostUp(hosts: readonly string[]): void {
     this.#groupedHosts = hosts
-    this.#awaitedHosts = new Set(hosts)
+    this.#pendingHosts = new Set(hosts)
   }
 
   /** Prints a line that describes a change made to the lab, such as an injected fault. */
@@ -83,13 +83,13 @@ export class Narrator {
 
   narrate(event: Event): void {
     if (HIDDEN_EVENTS.has(event.code) || isExpectedRefusal(event)) return
-    if (event.code === 'host-up' && event.host !== undefined && this.#awaitedHosts.delete(event.host)) {
-      if (this.#awaitedHosts.size > 0) return
+    if (event.code === 'host-up' && event.host !== undefined && this.#pendingHosts.delete(event.host)) {
+      if (this.#pendingHosts.size > 0) return
       return this.#printLine(
         event.at.monoMs,
         this.#paint('green', '✔'),
         undefined,
-        `${list(this.#groupedHosts)} are up.`,
+        `${formatList(this.#groupedHosts)} are up.`,
       )
     }
     const style = SUCCESS_EVENTS.has(event.code) ? 'green' : SEVERITY_COLOURS[event.severity]
@@ -99,7 +99,7 @@ export class Narrator {
 
   /** Shows a message that arrived in the lab's channel. */
   printChannelMessage(atMs: number, { how, text }: ChannelUpdate): void {
-    if (how === 'changed' && !this.showsEdits) return
+    if (how === 'changed' && !this.showEdits) return
     this.#printLine(atMs, this.#paint('magenta', how === 'posted' ? '✉' : '✎'), 'magenta', `discord: ${text}`)
   }
 
@@ -115,23 +115,23 @@ export class Narrator {
   /** Prints names and their descriptions, in two columns if the terminal is wide enough. */
   printColumns(pairs: readonly LabelledRow[]): void {
     const width = Math.max(...pairs.map(([name]) => name.length))
-    const beside = width + MIN_DESCRIPTION_COLUMNS <= this.#columns
-    for (const [name, words] of pairs) {
-      const indent = ' '.repeat(beside ? width + 4 : 6)
-      const text = beside ? `  ${name.padEnd(width)}  ${words}` : `  ${name}\n${indent}${words}`
+    const fitsSideBySide = width + MIN_DESCRIPTION_COLUMNS <= this.#columns
+    for (const [name, description] of pairs) {
+      const indent = ' '.repeat(fitsSideBySide ? width + 4 : 6)
+      const text = fitsSideBySide ? `  ${name.padEnd(width)}  ${description}` : `  ${name}\n${indent}${description}`
       for (const line of text.split('\n')) this.#write(`${wrap(line, this.#columns, indent)}\n`)
     }
   }
 
   #printLine(atMs: number, mark: string, style: Style | undefined, sentence: string): void {
-    const clock = formatElapsed(atMs - this.#startMs)
+    const timestamp = formatElapsed(atMs - this.#startMs)
     const indent = ' '.repeat(12)
-    const words = wrap(sentence, this.#columns - indent.length, '')
-    const text = words
+    const description = wrap(sentence, this.#columns - indent.length, '')
+    const text = description
       .split('\n')
       .map((line) => this.#paint(style, line))
       .join(`\n${indent}`)
-    this.#write(`  ${clock}  ${mark} ${text}\n`)
+    this.#write(`  ${timestamp}  ${mark} ${text}\n`)
   }
 }
 

@@ -11,27 +11,27 @@ const BASELINE_NODE_STARTUP_MS = 100
 const MAX_SLOWDOWN = 12
 
 /** Returns the lab speed that this machine can sustain under its current load. */
-export async function sustainableLabSpeed(): Promise<number> {
+export async function measureLabSpeed(): Promise<number> {
   return Math.round(FULL_SPEED_FACTOR / (await measureSlowdown(BASELINE_NODE_STARTUP_MS)))
 }
 
 /** Scales up a real-time timeout when the lab runs below full speed, so that it stays the same in simulated time. */
-export function scaleTimeout(pace: number, atFullPaceMs: number): number {
-  return Math.round(atFullPaceMs * clampSlowdown(FULL_SPEED_FACTOR / pace))
+export function scaleTimeout(pace: number, baseTimeoutMs: number): number {
+  return Math.round(baseTimeoutMs * clampSlowdown(FULL_SPEED_FACTOR / pace))
 }
 
 /**
- * Measures how many times longer than `usualMs` an empty Node process takes to run. The result is at least 1. This
+ * Measures how many times longer than `baselineMs` an empty Node process takes to run. The result is at least 1. This
  * detects both a slow processor and a busy one.
  */
-export async function measureSlowdown(usualMs: number): Promise<number> {
+export async function measureSlowdown(baselineMs: number): Promise<number> {
   let slowestMs = 0
   for (let runs = 0; runs < 3; runs += 1) {
-    const begun = performance.now()
+    const startMs = performance.now()
     await once(spawn(process.execPath, ['-e', '0'], { stdio: 'ignore' }), 'close')
-    slowestMs = Math.max(slowestMs, performance.now() - begun)
+    slowestMs = Math.max(slowestMs, performance.now() - startMs)
   }
-  return clampSlowdown(slowestMs / usualMs)
+  return clampSlowdown(slowestMs / baselineMs)
 }
 
 const clampSlowdown = (factor: number) => Math.min(MAX_SLOWDOWN, Math.max(1, factor))

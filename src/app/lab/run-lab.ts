@@ -1,7 +1,7 @@
 import { readFileSync, writeFileSync } from 'node:fs'
 import { randomSecret } from '../../accounts/secrets.ts'
 import { formatProblems } from '../../config/problem.ts'
-import { durationText } from '../../core/phrase.ts'
+import { formatDurationText } from '../../core/format.ts'
 import type { CodedFailure, Result } from '../../core/result.ts'
 import { outletKey } from '../../core/state/features/power.ts'
 import type { Event } from '../../core/state/types.ts'
@@ -18,17 +18,17 @@ import {
 import { SimulatedNodes } from '../../lab/servers/simulated-nodes.ts'
 import type { StripKind } from '../../lab/servers/switches/kinds.ts'
 import { homeLabWithUps } from '../../lab/world/index.ts'
-import { addUser } from '../access/manage.ts'
+import { addUser } from '../access/manage-accounts.ts'
 import { loadConfiguration } from '../configuration/load.ts'
 import { createLog } from '../log.ts'
 import { type StartedDaemon, startDaemon } from '../start.ts'
 import { onStopSignals } from '../stop-signals.ts'
 import { PacedClock } from '../system-clock.ts'
 import { LabChannel } from './lab-channel.ts'
-import { labConfiguration, outletRefOf } from './lab-configuration.ts'
+import { getLabOutletRef, renderLabConfiguration } from './lab-configuration.ts'
 import { serveLabControl } from './lab-control.ts'
 import {
-  directoryConflict,
+  findDirectoryConflict,
   type LabPaths,
   labDirectory,
   labPaths,
@@ -37,8 +37,8 @@ import {
   removeLabDirectory,
 } from './lab-directory.ts'
 import { type ColourFunction, type LabelledRow, Narrator } from './narrator.ts'
-import { sustainableLabSpeed } from './pace.ts'
-import { type TourOutcome, tour } from './tour.ts'
+import { measureLabSpeed } from './pace.ts'
+import { runTour, type TourOutcome } from './tour.ts'
 
 export type LabRunOptions = {
   readonly env: NodeJS.ProcessEnv
@@ -63,17 +63,17 @@ export type LabRunResult = Result<unknown, CodedFailure<'cannot-start' | 'tour-f
  * cleans up.
  */
 export async function runLab(options: LabRunOptions): Promise<LabRunResult> {
-  const interrupted = new AbortController()
+  const interruptController = new AbortController()
   const stopListening = onStopSignals(
     () => {
       options.write('\nStopping the lab.\n')
-      interrupted.abort()
+      interruptController.abort()
     },
     () => process.exit(130),
     // Closing the terminal also stops the lab.
     ['SIGINT', 'SIGTERM', 'SIGHUP'],
   )
-  let remove = () => {}
+  let removeDirectory = () => {}
   try {
     // These modules are imported first. Otherwise the watchdog would import them while the lab's accelerated clock is
     // running, and would mistake the delay for a system suspend.
@@ -82,35 +82,35 @@ export async function runLab(options: LabRunOptions): Promise<LabRunResult> {
       import('../ups/ups-service.ts'),
       import('../updates/update-service.ts'),
       import('../../http/serve.ts'),
-      import('../../http/access/guarded-app.ts'),
+      import('../../http/access/authenticated-app.ts'),
       import('../../accounts/logins.ts'),
     ])
-    const clock = new PacedClock(options.pace ?? (await sustainableLabSpeed()))
-    const place = await openLab(options, clock)
-    const { lab, paths, number } = place
-    remove = () => removeLabDirectory(paths)
-    process.once('exit', remove)
+    const clock = new PacedClock(options.pace ?? (await measureLabSpeed()))
+    const openedLab = await openLab(options, clock)
+    const { lab, paths, number } = openedLab
+    removeDirectory = () => removeLabDirectory(paths)
+    process.once('exit', removeDirectory)
     try {
-      const channel = await LabChannel.open(`${labSubnetOf(number)}.${CHANNEL_OCTET}`)
+      const channel = await LabChannel.open(`${getLabSubnet(number)}.${CHANNEL_OCTET}`)
       try {
         return await runWatchdogInLab(
           { lab, channel, clock, number, password: randomSecret(9) },
           paths,
           options,
-          interrupted,
+          interruptController,
         )
       } finally {
         await channel.stop()
       }
     } finally {
       await lab.stop()
-      remove()
+      removeDirectory()
     }
   } catch (error) {
     if (!(error instanceof LabError)) throw error
     return { ok: false, code: 'cannot-start', sentence: `The lab cannot start: ${error.message}.` }
   } finally {
-    process.off('exit', remove)
+    process.off('exit', removeDirectory)
     stopListening()
   }
 }
@@ -122,12 +122,12 @@ type OpenedLab = { readonly lab: Lab; readonly number: number; readonly paths: L
  * lab's number and directory. A directory that belongs to another user is reported and skipped.
  */
 async function openLab({ env, write, strip, pbs }: LabRunOptions, clock: PacedClock): Promise<OpenedLab> {
-  let taken = ''
+  let lastError = ''
   for (let number = 1; number <= MAX_LABS; number++) {
     const paths = labPaths(labDirectory(env, number))
-    const trouble = directoryConflict(paths)
-    if (trouble !== undefined) {
-      write(`${trouble} The lab will use another folder.\n`)
+    const problem = findDirectoryConflict(paths)
+    if (problem !== undefined) {
+      write(`${problem} The lab will use another folder.\n`)
       continue
     }
     try {
@@ -136,27 +136,27 @@ async function openLab({ env, write, strip, pbs }: LabRunOptions, clock: PacedCl
         spec: homeLabWithUps(),
         ...(pbs === true && { spec: withBackupServer(homeLabWithUps()), backupServerPort: 8007 }),
         timeScale: clock.pace,
-        network: labSubnetOf(number),
+        network: getLabSubnet(number),
         // The nodes and the watchdog share the same accelerated clock.
         proxmox: { wallStartMs: () => clock.now().wallMs, wallScale: 1, nodeCertificates: true },
       })
       return { lab, number, paths }
     } catch (error) {
       if (!(error instanceof LabError) || error.code !== 'address-in-use') throw error
-      taken = error.message
+      lastError = error.message
     }
   }
-  const sentence = `at most ${MAX_LABS} labs can run at once, and all slots are in use${taken === '' ? '' : ` (${taken})`}`
+  const sentence = `at most ${MAX_LABS} labs can run at once, and all slots are in use${lastError === '' ? '' : ` (${lastError})`}`
   throw new LabError('address-in-use', sentence)
 }
 
-const labSubnetOf = (number: number) => `127.77.${number - 1}`
+const getLabSubnet = (number: number) => `127.77.${number - 1}`
 
 /** The last octet of the channel's address. The lab does not assign it to any host or power strip. */
 const CHANNEL_OCTET = 250
 /** The HTTP port of the first lab. Each further lab uses the next port. */
-const HTTP_PORT = 8000
-const PAGE_USER = 'lab'
+const BASE_HTTP_PORT = 8000
+const STATUS_PAGE_USER = 'lab'
 
 type LabSession = {
   readonly lab: Lab
@@ -168,20 +168,20 @@ type LabSession = {
 }
 
 async function runWatchdogInLab(
-  site: LabSession,
+  session: LabSession,
   paths: LabPaths,
   options: LabRunOptions,
-  interrupted: AbortController,
+  interruptController: AbortController,
 ): Promise<LabRunResult> {
-  const { lab, channel, clock, number } = site
-  const trouble = prepareLabDirectory(paths, LAB_CREDENTIALS.password)
-  if (trouble !== undefined) return { ok: false, code: 'cannot-start', sentence: `The lab cannot start: ${trouble}` }
+  const { lab, channel, clock, number } = session
+  const problem = prepareLabDirectory(paths, LAB_CREDENTIALS.password)
+  if (problem !== undefined) return { ok: false, code: 'cannot-start', sentence: `The lab cannot start: ${problem}` }
   channel.writeWebhook(paths.webhook)
   writeFileSync(paths.apiToken, `${LAB_API_TOKEN.secret}\n`, { mode: 0o600 })
   if (options.pbs === true) writeFileSync(paths.pbsToken, `${LAB_PBS_TOKEN.secret}\n`, { mode: 0o600 })
   writeFileSync(paths.upsPassword, `${LAB_UPSD_USER.password}\n`, { mode: 0o600 })
-  writeFileSync(paths.configuration, labConfiguration(lab, paths, HTTP_PORT + number - 1, clock.pace))
-  const user = await addUser(paths.state, { name: PAGE_USER, password: site.password, role: 'operator' })
+  writeFileSync(paths.configuration, renderLabConfiguration(lab, paths, BASE_HTTP_PORT + number - 1, clock.pace))
+  const user = await addUser(paths.state, { name: STATUS_PAGE_USER, password: session.password, role: 'operator' })
   if (!user.ok) return { ok: false, code: 'cannot-start', sentence: `The lab cannot start: ${user.sentence}` }
   const narrator = new Narrator({ ...options, startMs: clock.now().monoMs })
   const nodes = new SimulatedNodes(lab)
@@ -192,7 +192,7 @@ async function runWatchdogInLab(
     clock,
     nodeAccess: nodes,
     log: createLog('silent'),
-    onFatal: () => interrupted.abort(),
+    onFatal: () => interruptController.abort(),
   })
   if (!started.ok) {
     const problems = started.problems === undefined ? '' : formatProblems(started.problems)
@@ -203,37 +203,38 @@ async function runWatchdogInLab(
     }
   }
   const control = await serveLabControl(lab, channel, nodes, paths.socket)
-  channel.onArrival((arrival) => narrator.printChannelMessage(clock.now().monoMs, arrival))
+  channel.onArrival((update) => narrator.printChannelMessage(clock.now().monoMs, update))
   started.daemon.subscribe((event: Event) => narrator.narrate(event))
   try {
-    const end = await runTourAndWait(site, started, narrator, options, interrupted.signal)
-    if (end === 'failed') return { ok: false, code: 'tour-failed', sentence: 'The tour did not finish as expected.' }
+    const outcome = await runTourAndWait(session, started, narrator, options, interruptController.signal)
+    if (outcome === 'failed')
+      return { ok: false, code: 'tour-failed', sentence: 'The tour did not finish as expected.' }
     return { ok: true }
   } finally {
     control.close()
-    await started.stop(interrupted.signal)
+    await started.stop(interruptController.signal)
   }
 }
 
 async function runTourAndWait(
-  site: LabSession,
+  session: LabSession,
   started: StartedDaemon,
   narrator: Narrator,
   options: LabRunOptions,
   signal: AbortSignal,
 ): Promise<TourOutcome> {
-  const { lab, clock, number } = site
-  printIntroduction(site, started, narrator, options.strip)
-  const end = options.tour ? await tour({ lab, daemon: started.daemon, narrator, clock, signal }) : 'done'
-  if (!options.stay || signal.aborted) return end
-  if (options.tour) printStatusPageLogin(site, started, narrator)
+  const { lab, clock, number } = session
+  printIntroduction(session, started, narrator, options.strip)
+  const outcome = options.tour ? await runTour({ lab, daemon: started.daemon, narrator, clock, signal }) : 'done'
+  if (!options.stay || signal.aborted) return outcome
+  if (options.tour) printStatusPageLogin(session, started, narrator)
   narrator.printHeading('The lab keeps running until you press Ctrl-C. From another terminal, try:')
-  const which = number === 1 ? '' : ` --lab ${number}`
+  const labFlag = number === 1 ? '' : ` --lab ${number}`
   narrator.printColumns(
-    SUGGESTED_COMMANDS.map(([command, words]) => [`bin/proxmox-watchdog${which} ${command}`, words]),
+    SUGGESTED_COMMANDS.map(([command, description]) => [`bin/proxmox-watchdog${labFlag} ${command}`, description]),
   )
   await new Promise<void>((resolve) => signal.addEventListener('abort', () => resolve(), { once: true }))
-  return end
+  return outcome
 }
 
 const SUGGESTED_COMMANDS = [
@@ -257,23 +258,23 @@ function printStatusPageLogin({ password }: LabSession, started: StartedDaemon, 
   narrator.printHeading('Watch it in a browser')
   narrator.printColumns([
     ['page', `http://127.0.0.1:${tcp.port}/`],
-    ['login', `${PAGE_USER}, password ${password} (needed to make changes; valid for this run only)`],
+    ['login', `${STATUS_PAGE_USER}, password ${password} (needed to make changes; valid for this run only)`],
   ])
 }
 
-function printIntroduction(site: LabSession, started: StartedDaemon, narrator: Narrator, strip: StripKind): void {
-  const { lab, channel, clock } = site
+function printIntroduction(session: LabSession, started: StartedDaemon, narrator: Narrator, strip: StripKind): void {
+  const { lab, channel, clock } = session
   const { hosts, gateway, upses, upsd } = lab.state()
   const tcp = started.http.tcp()
   narrator.groupFirstHostUp(hosts.map(({ name }) => name))
   narrator.printHeading('The real watchdog is running against a simulated lab')
   narrator.plain(
-    `  Nothing outside this machine is touched. One real second is ${durationText(clock.pace * 1000)} in the lab.`,
+    `  Nothing outside this machine is touched. One real second is ${formatDurationText(clock.pace * 1000)} in the lab.`,
   )
   narrator.printColumns([
     ...hosts.map(({ name, address, httpsPort }): LabelledRow => {
-      const remark = name === 'nas' ? ' (protected, monitored only)' : ''
-      return [name, `https://${address}:${httpsPort} outlet ${outletKey(outletRefOf(lab, name))}${remark}`]
+      const suffix = name === 'nas' ? ' (protected, monitored only)' : ''
+      return [name, `https://${address}:${httpsPort} outlet ${outletKey(getLabOutletRef(lab, name))}${suffix}`]
     }),
     ...lab.world.strips.map(({ name, outlets }): LabelledRow => {
       const { address, port } = lab.switchServer(name) ?? {
@@ -285,13 +286,13 @@ function printIntroduction(site: LabSession, started: StartedDaemon, narrator: N
     ...upses.map(({ name, runtimeMs }): LabelledRow => {
       return [
         name,
-        `${upsd?.address}:${upsd?.port}, a UPS that powers all hosts, ${durationText(runtimeMs)} of battery`,
+        `${upsd?.address}:${upsd?.port}, a UPS that powers all hosts, ${formatDurationText(runtimeMs)} of battery`,
       ]
     }),
     ['gateway', `${gateway.address}:${gateway.port}, the reference target`],
     ['discord', `${channel.address}, receives the alerts`],
     ['metrics', tcp.ok ? `http://127.0.0.1:${tcp.port}/metrics` : `none: ${tcp.sentence}`],
   ])
-  printStatusPageLogin(site, started, narrator)
+  printStatusPageLogin(session, started, narrator)
   narrator.printHeading('Timeline (lab time, in minutes and seconds)')
 }

@@ -1,5 +1,5 @@
 import type { EventCode } from '../../core/codes.ts'
-import { durationText } from '../../core/phrase.ts'
+import { formatDurationText } from '../../core/format.ts'
 import type { Event } from '../../core/state/types.ts'
 import type { Lab } from '../../lab/servers/index.ts'
 import type { Clock } from '../../ports/clock.ts'
@@ -21,28 +21,28 @@ const HUNG_HOST = 'pve3'
 const STEP_TIMEOUT_MS = 40 * 60_000
 
 /** Hangs one host and waits until the watchdog has detected it, power-cycled it and seen it recover. */
-export async function tour(tour: TourContext): Promise<TourOutcome> {
-  const seen: Event[] = []
-  const unsubscribe = tour.daemon.subscribe((event) => seen.push(event))
-  tour.narrator.showsEdits = false
+export async function runTour(context: TourContext): Promise<TourOutcome> {
+  const events: Event[] = []
+  const unsubscribe = context.daemon.subscribe((event) => events.push(event))
+  context.narrator.showEdits = false
   try {
-    if (!(await waitUntilAllUp(tour))) return stopTour(tour)
+    if (!(await waitUntilAllUp(context))) return stopTour(context)
     // The watchdog does not switch any outlet until its startup grace period has passed.
-    await tour.clock.sleep(60_000, tour.signal)
-    if (tour.signal.aborted) return 'interrupted'
-    await tour.lab.act({ kind: 'hang', host: HUNG_HOST })
-    tour.narrator.stage(
-      tour.clock.now().monoMs,
+    await context.clock.sleep(60_000, context.signal)
+    if (context.signal.aborted) return 'interrupted'
+    await context.lab.act({ kind: 'hang', host: HUNG_HOST })
+    context.narrator.stage(
+      context.clock.now().monoMs,
       `${HUNG_HOST} hangs: it still draws power, but its kernel no longer responds.`,
     )
-    const hungAt = tour.clock.now().monoMs
+    const hungAt = context.clock.now().monoMs
     for (const code of ['host-down', 'cycle-begun', 'outlets-off', 'cycle-done', 'host-recovered'] as const) {
-      if (!(await waitForEvent(tour, seen, code))) return stopTour(tour)
+      if (!(await waitForEvent(context, events, code))) return stopTour(context)
     }
-    printTourSummary(tour, seen, hungAt)
+    printTourSummary(context, events, hungAt)
     return 'done'
   } finally {
-    tour.narrator.showsEdits = true
+    context.narrator.showEdits = true
     unsubscribe()
   }
 }
@@ -56,8 +56,8 @@ function stopTour({ signal, narrator }: TourContext): TourOutcome {
 }
 
 async function waitUntilAllUp({ daemon, clock, signal }: TourContext): Promise<boolean> {
-  const until = clock.now().monoMs + STEP_TIMEOUT_MS
-  while (!signal.aborted && clock.now().monoMs < until) {
+  const deadlineMs = clock.now().monoMs + STEP_TIMEOUT_MS
+  while (!signal.aborted && clock.now().monoMs < deadlineMs) {
     const state = daemon.state()
     if (state.policy.hosts.every(({ name }) => state.hostsNow[name]?.verdict === 'up')) return true
     await clock.sleep(1_000, signal)
@@ -67,46 +67,50 @@ async function waitUntilAllUp({ daemon, clock, signal }: TourContext): Promise<b
 
 async function waitForEvent(
   { daemon, clock, signal }: TourContext,
-  seen: readonly Event[],
+  events: readonly Event[],
   code: EventCode,
 ): Promise<boolean> {
-  const come = () => seen.some((event) => event.code === code && event.host === HUNG_HOST)
-  const until = clock.now().monoMs + STEP_TIMEOUT_MS
-  const patience = new AbortController()
+  const hasOccurred = () => events.some((event) => event.code === code && event.host === HUNG_HOST)
+  const deadlineMs = clock.now().monoMs + STEP_TIMEOUT_MS
+  const waitController = new AbortController()
   const unsubscribe = daemon.subscribe(() => {
-    if (come()) patience.abort()
+    if (hasOccurred()) waitController.abort()
   })
-  const either = AbortSignal.any([signal, patience.signal])
-  if (!come()) await clock.sleep(Math.max(0, until - clock.now().monoMs), either)
+  const combinedSignal = AbortSignal.any([signal, waitController.signal])
+  if (!hasOccurred()) await clock.sleep(Math.max(0, deadlineMs - clock.now().monoMs), combinedSignal)
   unsubscribe()
-  return come()
+  return hasOccurred()
 }
 
-function printTourSummary({ narrator, daemon, lab, clock }: TourContext, seen: readonly Event[], hungAt: number): void {
-  const at = (code: EventCode) =>
-    seen.find((event) => event.code === code && event.host === HUNG_HOST)?.at.monoMs ?? hungAt
+function printTourSummary(
+  { narrator, daemon, lab, clock }: TourContext,
+  events: readonly Event[],
+  hungAt: number,
+): void {
+  const eventTimeMs = (code: EventCode) =>
+    events.find((event) => event.code === code && event.host === HUNG_HOST)?.at.monoMs ?? hungAt
   const state = daemon.state()
-  const cuts = lab.state().cuts.map(({ host }) => host)
+  const cutHosts = lab.state().cuts.map(({ host }) => host)
   const violations = lab.state().violations.length
   narrator.printHeading('Summary')
   narrator.plain(
-    `  ${HUNG_HOST} was declared down ${durationText(at('host-down') - hungAt)} after it hung, having failed ${state.policy.failureThreshold} checks in a row.`,
+    `  ${HUNG_HOST} was declared down ${formatDurationText(eventTimeMs('host-down') - hungAt)} after it hung, having failed ${state.policy.failureThreshold} checks in a row.`,
   )
   narrator.plain(
-    `  Its outlet was verified off ${durationText(at('outlets-off') - at('host-down'))} later, and stayed off for ${durationText(state.policy.offHoldMs)}.`,
+    `  Its outlet was verified off ${formatDurationText(eventTimeMs('outlets-off') - eventTimeMs('host-down'))} later, and stayed off for ${formatDurationText(state.policy.offHoldMs)}.`,
   )
   narrator.plain(
-    `  It responded again ${durationText(at('host-recovered') - at('cycle-done'))} after its outlet was verified on.`,
+    `  It responded again ${formatDurationText(eventTimeMs('host-recovered') - eventTimeMs('cycle-done'))} after its outlet was verified on.`,
   )
   narrator.plain(
-    `  Total time to recovery: ${durationText(at('host-recovered') - hungAt)} of simulated time, ${durationText((at('host-recovered') - hungAt) / clock.pace)} of real time.`,
+    `  Total time to recovery: ${formatDurationText(eventTimeMs('host-recovered') - hungAt)} of simulated time, ${formatDurationText((eventTimeMs('host-recovered') - hungAt) / clock.pace)} of real time.`,
   )
   narrator.plain(
-    `  Power was cut ${cuts.length === 1 ? 'once' : `${cuts.length} times`} (${[...new Set(cuts)].join(', ')}); no other host was affected.`,
+    `  Power was cut ${cutHosts.length === 1 ? 'once' : `${cutHosts.length} times`} (${[...new Set(cutHosts)].join(', ')}); no other host was affected.`,
   )
   if (violations > 0)
     narrator.plain(`  The strip recorded ${violations} protocol violations. This is an internal error.`)
   narrator.plain(
-    `  ${HUNG_HOST} has used 1 of ${state.policy.maxCyclesPerOutage} allowed power cycles. The count will reset once it has been healthy for ${durationText(state.policy.clearAfterHealthyMs)}.`,
+    `  ${HUNG_HOST} has used 1 of ${state.policy.maxCyclesPerOutage} allowed power cycles. The count will reset once it has been healthy for ${formatDurationText(state.policy.clearAfterHealthyMs)}.`,
   )
 }

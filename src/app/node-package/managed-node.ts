@@ -1,14 +1,14 @@
-import { buildNodeDeb, PACKAGE, packageChecksums } from '../../clients/ssh/node-package/deb.ts'
+import { buildNodeDeb, NODE_PACKAGE_NAME, packageChecksums } from '../../clients/ssh/node-package/deb.ts'
 import {
   type ComponentStatus,
   type InstalledPackage,
+  NODE_SETTINGS_FILE,
   RemotePackage,
-  SETTINGS_FILE,
 } from '../../clients/ssh/node-package/remote.ts'
 import type { Configuration } from '../../config/configuration.ts'
 import type { Failure, Result } from '../../core/result.ts'
 import { VERSION } from '../../version.ts'
-import { configuredClusters } from '../proxmox/configured.ts'
+import { configuredClusters } from '../proxmox/configured-clusters.ts'
 import { renderSettingsFile } from './settings-file.ts'
 
 export type PackageCommand = 'install' | 'configure' | 'remove'
@@ -27,7 +27,7 @@ export type PackageChange = {
 
 export type NodeStatus = { readonly version?: string; readonly parts: readonly ComponentStatus[] }
 
-const SUPPORTED_PVE = [7, 8, 9]
+const SUPPORTED_PVE_VERSIONS = [7, 8, 9]
 
 /** Compares the package installed on a node with what the configuration requires. */
 export class ManagedNode {
@@ -40,58 +40,60 @@ export class ManagedNode {
   }
 
   /** Computes the changes that the given command would make, without applying them. */
-  async plan(verb: PackageCommand): Promise<Result<PackageChange, NodeFailure>> {
-    const looked = await this.#inspect()
-    if (!looked.ok) return looked
-    const { remote, seen } = looked
-    if (verb === 'remove') return { ok: true, diff: removalDiff(seen), apply: () => remote.remove() }
-    const settings = this.#desiredSettings(seen)
+  async plan(command: PackageCommand): Promise<Result<PackageChange, NodeFailure>> {
+    const inspection = await this.#inspect()
+    if (!inspection.ok) return inspection
+    const { remote, seen: installed } = inspection
+    if (command === 'remove') return { ok: true, diff: removalDiff(installed), apply: () => remote.remove() }
+    const settings = this.#desiredSettings(installed)
     if (settings === undefined) return { ok: false, sentence: `${this.name} is not listed in \`nodes.hosts\`.` }
-    if (verb === 'configure' && seen.state !== 'installed') {
+    if (command === 'configure' && installed.state !== 'installed') {
       return { ok: false, sentence: `The package is not installed on ${this.name}: ${this.#commandHint('install')}.` }
     }
-    if (!SUPPORTED_PVE.includes(seen.pve ?? 0)) {
-      const runs = seen.pve === undefined ? 'is not a Proxmox VE node' : `runs Proxmox VE ${seen.pve}`
+    if (!SUPPORTED_PVE_VERSIONS.includes(installed.pve ?? 0)) {
+      const platformText = installed.pve === undefined ? 'is not a Proxmox VE node' : `runs Proxmox VE ${installed.pve}`
       return {
         ok: false,
-        sentence: `${this.name} ${runs}; the package supports versions 7 to 9. To skip this host, list only supported nodes in \`nodes.hosts\`.`,
+        sentence: `${this.name} ${platformText}; the package supports versions 7 to 9. To skip this host, list only supported nodes in \`nodes.hosts\`.`,
       }
     }
-    const files = verb === 'install' ? packageDiff(seen) : []
+    const files = command === 'install' ? packageDiff(installed) : []
     return {
       ok: true,
-      diff: [...files, ...settingsDiff(seen, settings)],
-      apply: () => remote.write(seen, settings, files.length > 0 ? buildNodeDeb(VERSION, new Date()) : undefined),
+      diff: [...files, ...settingsDiff(installed, settings)],
+      apply: () => remote.write(installed, settings, files.length > 0 ? buildNodeDeb(VERSION, new Date()) : undefined),
     }
   }
 
   async status(): Promise<Result<NodeStatus, NodeFailure>> {
-    const looked = await this.#inspect()
-    if (!looked.ok) return looked
-    const { remote, seen } = looked
-    if (seen.state !== 'installed') {
-      const state = ['not-installed', 'config-files'].includes(seen.state) ? 'not installed' : seen.state
+    const inspection = await this.#inspect()
+    if (!inspection.ok) return inspection
+    const { remote, seen: installed } = inspection
+    if (installed.state !== 'installed') {
+      const state = ['not-installed', 'config-files'].includes(installed.state) ? 'not installed' : installed.state
       return {
         ok: true,
         parts: [{ level: 'warning', part: 'package', text: `${state}: ${this.#commandHint('install')}` }],
       }
     }
-    const own = await remote.status()
-    return own.ok ? { ok: true, version: seen.version, parts: [...this.#driftWarnings(seen), ...own.parts] } : own
+    const remoteStatus = await remote.status()
+    return remoteStatus.ok
+      ? { ok: true, version: installed.version, parts: [...this.#driftWarnings(installed), ...remoteStatus.parts] }
+      : remoteStatus
   }
 
-  #driftWarnings(seen: InstalledPackage): ComponentStatus[] {
-    const settings = this.#desiredSettings(seen)
+  #driftWarnings(installed: InstalledPackage): ComponentStatus[] {
+    const settings = this.#desiredSettings(installed)
     const parts: ComponentStatus[] = []
     const warn = (part: string, text: string) => parts.push({ level: 'warning', part, text })
-    if (packageDiff(seen).length > 0)
+    if (packageDiff(installed).length > 0)
       warn('package', `differs from the version bundled with this watchdog: ${this.#commandHint('install')}`)
     if (settings === undefined)
       warn(
         'settings',
         'the node is not listed under `nodes`, so a power cycle will not wait for it to repair its network',
       )
-    else if (settingsDiff(seen, settings).length > 0)
+    else if (settingsDiff(installed, settings).length > 0)
       warn('settings', `differ from the configuration: ${this.#commandHint('configure')}`)
     if (!this.#configuredCluster()?.features.includes('journals'))
       warn('alerts', 'the watchdog cannot see this node’s alarms: set `journals: true` for its cluster')
@@ -105,8 +107,8 @@ export class ManagedNode {
       return { ok: false, code: 'not-configured', sentence }
     }
     const remote = new RemotePackage(ssh, this.name)
-    const seen = await remote.look()
-    return seen.ok ? { ok: true, remote, seen } : seen
+    const installed = await remote.inspect()
+    return installed.ok ? { ok: true, remote, seen: installed } : installed
   }
 
   #configuredCluster() {
@@ -121,41 +123,41 @@ export class ManagedNode {
       : undefined
   }
 
-  #commandHint(verb: PackageCommand): string {
-    return `run \`proxmox-watchdog nodes ${verb} ${this.name}\``
+  #commandHint(command: PackageCommand): string {
+    return `run \`proxmox-watchdog nodes ${command} ${this.name}\``
   }
 }
 
-function packageDiff({ state, version, sums }: InstalledPackage): string[] {
-  const wanted = packageChecksums()
+function packageDiff({ state, version, checksums }: InstalledPackage): string[] {
+  const expectedSums = packageChecksums()
   const files = [
-    ...[...sums.keys()].filter((path) => !wanted.has(path)).map((path) => `- ${path}`),
-    ...[...wanted]
-      .filter(([path, sum]) => sums.get(path) !== sum)
-      .map(([path]) => `${sums.has(path) ? '~' : '+'} ${path}`),
+    ...[...checksums.keys()].filter((path) => !expectedSums.has(path)).map((path) => `- ${path}`),
+    ...[...expectedSums]
+      .filter(([path, sum]) => checksums.get(path) !== sum)
+      .map(([path]) => `${checksums.has(path) ? '~' : '+'} ${path}`),
   ]
   // Development builds append `+` and the commit hash to the version, so that suffix is ignored.
   if (state === 'installed' && version?.split('+')[0] === VERSION && files.length === 0) return []
-  return [`  package ${PACKAGE} ${sums.size === 0 ? '' : `${version} -> `}${VERSION}`, ...files]
+  return [`  package ${NODE_PACKAGE_NAME} ${checksums.size === 0 ? '' : `${version} -> `}${VERSION}`, ...files]
 }
 
-function removalDiff(seen: InstalledPackage): string[] {
-  if (seen.state === 'not-installed') return []
+function removalDiff(installed: InstalledPackage): string[] {
+  if (installed.state === 'not-installed') return []
   return [
-    `  package ${PACKAGE} ${seen.version}, with its counters, metrics, netconsole setup and pinned interface names`,
-    ...[...seen.sums.keys()].map((path) => `- ${path}`),
-    ...settingsDiff(seen, ''),
+    `  package ${NODE_PACKAGE_NAME} ${installed.version}, with its counters, metrics, netconsole setup and pinned interface names`,
+    ...[...installed.checksums.keys()].map((path) => `- ${path}`),
+    ...settingsDiff(installed, ''),
   ]
 }
 
 /** Returns the changed settings without comments, sorted so that the old and new value of each setting are adjacent. */
-function settingsDiff(seen: InstalledPackage, wanted: string): string[] {
-  const linesOf = (text: string) => text.split('\n').filter((line) => !/^\s*(?:#|$)/.test(line))
-  const [before, after] = [linesOf(seen.settings.toString()), linesOf(wanted)]
+function settingsDiff(installed: InstalledPackage, desiredSettings: string): string[] {
+  const settingLines = (text: string) => text.split('\n').filter((line) => !/^\s*(?:#|$)/.test(line))
+  const [before, after] = [settingLines(installed.settings.toString()), settingLines(desiredSettings)]
   const keyOf = (line: string) => line.slice(2).split('=', 1).join()
   const lines = [
     ...before.filter((line) => !after.includes(line)).map((line) => `- ${line}`),
     ...after.filter((line) => !before.includes(line)).map((line) => `+ ${line}`),
-  ].sort((one, other) => keyOf(one).localeCompare(keyOf(other), 'en'))
-  return lines.length === 0 ? [] : [`  ${SETTINGS_FILE}`, ...lines]
+  ].sort((a, b) => keyOf(a).localeCompare(keyOf(b), 'en'))
+  return lines.length === 0 ? [] : [`  ${NODE_SETTINGS_FILE}`, ...lines]
 }

@@ -1,6 +1,6 @@
 import { isIP, isIPv6 } from 'node:net'
 import type { Configuration } from '../../config/configuration.ts'
-import { shellWord } from '../../core/visible.ts'
+import { shellQuote } from '../../core/escape.ts'
 
 type NodesConfiguration = NonNullable<Configuration['nodes']>
 
@@ -12,7 +12,7 @@ export function renderSettingsFile(
   { mode, netconsole }: Configuration,
   nodes: NodesConfiguration,
   node: string,
-  client: string,
+  watchdogAddress: string,
 ): string {
   const { bootGate, networkRescue, networkCards, witnesses } = nodes
   const values = {
@@ -24,19 +24,19 @@ export function renderSettingsFile(
     ...(networkCards.reset && {
       CARD_RESET: mode === 'dry-run' ? mode : 'yes',
       CARD_RESET_LIMIT: String(networkCards.maxResets),
-      CARD_PEERS: [...new Set([...networkCards.peers, client])].filter(isSpecificAddress).join(' '),
+      CARD_PEERS: [...new Set([...networkCards.peers, watchdogAddress])].filter(isSpecificAddress).join(' '),
     }),
     OFFLOADS_OFF: networkCards.offloadsOff.join(' '),
     PIN_INTERFACES: yesOrNo(nodes.pinInterfaces),
     WITNESSES: yesOrNo(witnesses),
     ...(witnesses &&
       netconsole && {
-        NETCONSOLE_ADDRESS: nodes.watchdogAddress ?? [netconsole.listen, client].find(isSpecificAddress) ?? '',
+        NETCONSOLE_ADDRESS: nodes.watchdogAddress ?? [netconsole.listen, watchdogAddress].find(isSpecificAddress) ?? '',
         NETCONSOLE_PORT: String(netconsole.port),
       }),
     TEXTFILE_DIRECTORY: nodes.textfileDirectory,
   }
-  const lines = Object.entries(values).flatMap(([key, value]) => (value === '' ? [] : `${key}=${shellWord(value)}`))
+  const lines = Object.entries(values).flatMap(([key, value]) => (value === '' ? [] : `${key}=${shellQuote(value)}`))
   return `${[HEADER, ...lines].join('\n')}\n`
 }
 
@@ -50,12 +50,12 @@ function bootGateVariables({
   intervalMs,
   timeoutMs,
 }: NodesConfiguration['bootGate']) {
-  const on = (port: number) => (address: string) => `${isIPv6(address) ? `[${address}]` : address}:${port}`
+  const withPort = (port: number) => (address: string) => `${isIPv6(address) ? `[${address}]` : address}:${port}`
   return {
     GATE_STORAGES: storages.join(' '),
     GATE_URLS: urls.join(' '),
     GATE_TRUENAS: truenas.join(' '),
-    GATE_PORTS: [...nfs.map(on(2049)), ...iscsi.map(on(3260)), ...ports].join(' '),
+    GATE_PORTS: [...nfs.map(withPort(2049)), ...iscsi.map(withPort(3260)), ...ports].join(' '),
     GATE_INTERVAL: formatSeconds(intervalMs),
     GATE_TIMEOUT: formatSeconds(timeoutMs),
   }
@@ -63,4 +63,4 @@ function bootGateVariables({
 
 const isSpecificAddress = (text: string) => isIP(text) !== 0 && !/^[0.:]+$|%/.test(text)
 const formatSeconds = (ms: number) => String(Math.ceil(ms / 1000))
-const yesOrNo = (is: boolean) => (is ? 'yes' : 'no')
+const yesOrNo = (enabled: boolean) => (enabled ? 'yes' : 'no')

@@ -12,7 +12,7 @@ const MACHINE_SPECIFIC_KEYS = /^(?:runsHere|sender)$|File$/
  * Returns a digest of each part of the configuration that should be identical on all instances, keyed by its name in
  * the file. Secrets and their locations are excluded.
  */
-export function configurationDigests(configuration: Configuration): Record<string, string> {
+export function computeConfigDigests(configuration: Configuration): Record<string, string> {
   const { file, stateDirectory, http, log, history, netconsole, references, alerting, pair, ...shared } = configuration
   const { witnesses, aloneForMs, whenAlone, leaseMs } = pair ?? {}
   const sections = {
@@ -23,13 +23,13 @@ export function configurationDigests(configuration: Configuration): Record<strin
   }
   return Object.fromEntries(
     Object.entries(sections)
-      .flatMap(([section, value]) => splitSection(configKeyOf(section), value))
+      .flatMap(([section, value]) => splitSection(toConfigKey(section), value))
       .filter(([, value]) => value !== undefined)
       .map(([path, value]) => [path, digest(value)]),
   )
 }
 
-const configKeyOf = (field: string) => field.replace(/Ms$/, '')
+const toConfigKey = (field: string) => field.replace(/Ms$/, '')
 
 function splitSection(section: string, value: unknown): [string, unknown][] {
   if (Array.isArray(value) && value.length <= MAX_ENTRIES_COMPARED_SEPARATELY) {
@@ -38,7 +38,7 @@ function splitSection(section: string, value: unknown): [string, unknown][] {
   // The `ups` section is compared as a whole, because its parsed fields differ from the keys in the configuration file.
   if (!isRecord(value) || section === 'ups') return [[section, value]]
   const fields = Object.entries(value).filter(([field]) => !MACHINE_SPECIFIC_KEYS.test(field))
-  return fields.map(([field, part]) => [`${section}.${configKeyOf(field)}`, part])
+  return fields.map(([field, fieldValue]) => [`${section}.${toConfigKey(field)}`, fieldValue])
 }
 
 function digest(value: unknown): string {

@@ -5,25 +5,25 @@ import { EtcdStore } from '../../clients/etcd/etcd-store.ts'
 import type { Configuration } from '../../config/configuration.ts'
 import type { Incident } from '../../core/alert-catalog/types.ts'
 import { isRecord } from '../../core/json.ts'
-import { endedAlerts, inheritedAlerts, isIncidentOwnedByLeader } from '../../core/pair/incidents.ts'
-import { isInstant } from '../../core/pair/pair-time.ts'
-import { metaOf, roundOf } from '../../core/state/initial.ts'
+import { isIncidentOwnedByLeader, raiseInheritedAlerts, resolveEndedAlerts } from '../../core/pair/incidents.ts'
+import { isInstant } from '../../core/pair/shared-clock.ts'
+import { getMeta, getRoundState } from '../../core/state/initial.ts'
 import type { AlertPath } from '../../engine/alerting/alert-path.ts'
-import { Pair } from '../../engine/pair/pair.ts'
-import type { PairParts, ReplicationPosition } from '../../engine/pair/parts.ts'
+import type { PairDeps, ReplicationPosition } from '../../engine/pair/deps.ts'
+import { LeadershipCoordinator } from '../../engine/pair/pair.ts'
 import type { HostHistorySource } from '../../ports/daemon.ts'
 import { rowValidationError } from '../../store/rows.ts'
 import type { Store } from '../../store/store.ts'
-import { configurationDigests } from './digest.ts'
-import { sharedSilenceRows } from './side-rows.ts'
+import { computeConfigDigests } from './digest.ts'
+import { createSharedSilenceRows } from './shared-silences.ts'
 
-export type PairServiceParts = Pick<PairParts, 'clock' | 'breadcrumbs' | 'queues' | 'state' | 'feed'> & {
+export type PairServiceDeps = Pick<PairDeps, 'clock' | 'breadcrumbs' | 'queues' | 'state' | 'dispatch'> & {
   readonly version: string
   readonly store: Store
   readonly configuration: Configuration
   readonly histories: HostHistorySource
   readonly alerts: () => AlertPath
-  readonly onRole: () => void
+  readonly onRoleChange: () => void
   readonly log: (level: 'info' | 'warn', sentence: string) => void
 }
 
@@ -33,91 +33,91 @@ const INCIDENT_PAGE_SIZE = 500
 
 /** Connects leader election to etcd, the local store and alert delivery when several instances run. */
 export class PairService {
-  readonly pair: Pair
-  readonly #parts: PairServiceParts
-  #instanceInfo: ReturnType<PairParts['about']>
+  readonly pair: LeadershipCoordinator
+  readonly #deps: PairServiceDeps
+  #instanceInfo: ReturnType<PairDeps['about']>
 
-  constructor(settings: NonNullable<Configuration['pair']>, parts: PairServiceParts) {
-    const { clock, store } = parts
-    this.#parts = parts
-    this.#instanceInfo = this.#instanceInfoOf(parts.configuration)
-    this.pair = new Pair({
-      ...parts,
+  constructor(settings: NonNullable<Configuration['pair']>, deps: PairServiceDeps) {
+    const { clock, store } = deps
+    this.#deps = deps
+    this.#instanceInfo = this.#buildInstanceInfo(deps.configuration)
+    this.pair = new LeadershipCoordinator({
+      ...deps,
       // etcd measures a lease in real time, regardless of the speed of the clock.
       settings: { ...settings, name: settings.name ?? hostname(), leaseMs: settings.leaseMs * clock.pace },
       store: new EtcdStore(settings),
       troubleWith: rowValidationError,
-      sideRows: sharedSilenceRows(store.alerts, clock, () => parts.alerts().silencesChanged()),
+      extraRows: createSharedSilenceRows(store.alerts, clock, () => deps.alerts().handleSilencesChanged()),
       position: {
         load: () => this.#loadPosition(),
         save: (position) => store.alerts.transact((rows) => rows.keep('pair', 'position', position)),
       },
       about: () => this.#instanceInfo,
-      measure: (host) => this.#measureReachability(host),
-      onChange: (what) => (what === 'role' ? parts.onRole() : this.#syncAlerts()),
+      measureReachability: (host) => this.#measureReachability(host),
+      onChange: (change) => (change === 'role' ? deps.onRoleChange() : this.#syncAlerts()),
     })
   }
 
-  async start(storeLost: string | undefined): Promise<void> {
+  async start(stateLossMessage: string | undefined): Promise<void> {
     await this.#backUpStandaloneState()
-    this.pair.start(storeLost)
+    this.pair.start(stateLossMessage)
   }
 
   reconfigure(configuration: Configuration): void {
-    this.#instanceInfo = this.#instanceInfoOf(configuration)
+    this.#instanceInfo = this.#buildInstanceInfo(configuration)
   }
 
   /** Reports whether this watchdog instance is responsible for sending reminders about an incident that it raised. */
-  reminds(incident: Incident): boolean {
-    return roundOf(this.#parts.state()).pair?.role !== 'follower' || !isIncidentOwnedByLeader(incident)
+  shouldRemind(incident: Incident): boolean {
+    return getRoundState(this.#deps.state()).pair?.role !== 'follower' || !isIncidentOwnedByLeader(incident)
   }
 
-  #instanceInfoOf(configuration: Configuration) {
-    return { version: this.#parts.version, url: configuration.http.url, settings: configurationDigests(configuration) }
+  #buildInstanceInfo(configuration: Configuration) {
+    return { version: this.#deps.version, url: configuration.http.url, settings: computeConfigDigests(configuration) }
   }
 
   /**
    * Backs up the local state when a standalone instance first joins a pair, because the state in etcd may replace it.
    */
   async #backUpStandaloneState(): Promise<void> {
-    const { configuration, store, state, log } = this.#parts
+    const { configuration, store, state, log } = this.#deps
     const file = join(configuration.stateDirectory, 'before-pair.sqlite')
-    if (this.#loadPosition() !== undefined || metaOf(state()).epoch === 0 || existsSync(file)) return
-    const copied = await store.backup(file)
-    if (copied.ok) log('info', `The state from before \`pair\` was configured has been backed up to ${file}.`)
-    else log('warn', copied.sentence)
+    if (this.#loadPosition() !== undefined || getMeta(state()).epoch === 0 || existsSync(file)) return
+    const backupResult = await store.backup(file)
+    if (backupResult.ok) log('info', `The state from before \`pair\` was configured has been backed up to ${file}.`)
+    else log('warn', backupResult.sentence)
   }
 
   #loadPosition(): ReplicationPosition | undefined {
-    const read = this.#parts.store.alerts.transact((rows) => rows.kept('pair')[0]?.[1])
-    const kept = read.ok ? read.value : undefined
-    if (!isRecord(kept) || typeof kept.count !== 'number' || !isRecord(kept.anchor)) return undefined
-    return typeof kept.anchor.pairMs === 'number' && isInstant(kept.anchor.at)
-      ? (kept as ReplicationPosition)
+    const result = this.#deps.store.alerts.transact((rows) => rows.kept('pair')[0]?.[1])
+    const position = result.ok ? result.value : undefined
+    if (!isRecord(position) || typeof position.count !== 'number' || !isRecord(position.anchor)) return undefined
+    return typeof position.anchor.pairMs === 'number' && isInstant(position.anchor.at)
+      ? (position as ReplicationPosition)
       : undefined
   }
 
-  #measureReachability(host: string): ReturnType<PairParts['measure']> {
-    const { histories } = this.#parts
-    const replies = histories.replies(host, LOSS_WINDOW_ROUNDS).filter((each) => each !== 'unknown')
-    const lost = replies.filter((each) => each === 'none').length
+  #measureReachability(host: string): ReturnType<PairDeps['measureReachability']> {
+    const { histories } = this.#deps
+    const replies = histories.replies(host, LOSS_WINDOW_ROUNDS).filter((reply) => reply !== 'unknown')
+    const lostCount = replies.filter((reply) => reply === 'none').length
     return {
       answerMs: histories.samples(host).at(-1)?.answerMs,
-      loss: Math.round((100 * lost) / (replies.length || 1)) / 100,
+      loss: Math.round((100 * lostCount) / (replies.length || 1)) / 100,
     }
   }
 
   #syncAlerts(): void {
-    const { alerts, state, clock } = this.#parts
-    const open: Incident[] = []
+    const { alerts, state, clock } = this.#deps
+    const openIncidents: Incident[] = []
     let beforeId: number | undefined
     do {
       const page = alerts().list({ status: 'firing', limit: INCIDENT_PAGE_SIZE, beforeId })
-      open.push(...page.filter(isIncidentOwnedByLeader))
+      openIncidents.push(...page.filter(isIncidentOwnedByLeader))
       beforeId = page.length < INCIDENT_PAGE_SIZE ? undefined : page.at(-1)?.id
     } while (beforeId !== undefined)
-    const inherited = this.pair.term === undefined ? [] : inheritedAlerts(state(), open)
-    const updates = [...inherited, ...endedAlerts(state(), open, clock.now().wallMs)]
+    const inherited = this.pair.term === undefined ? [] : raiseInheritedAlerts(state(), openIncidents)
+    const updates = [...inherited, ...resolveEndedAlerts(state(), openIncidents, clock.now().wallMs)]
     if (updates.length > 0) void alerts().accept(updates)
   }
 }

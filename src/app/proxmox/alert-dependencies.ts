@@ -4,18 +4,18 @@ import { statfsSync } from 'node:fs'
 import { isIP } from 'node:net'
 import { setTimeout as sleep } from 'node:timers/promises'
 import type { Configuration } from '../../config/configuration.ts'
-import { unauthenticatedApiLocation } from '../../config/risks/plain.ts'
+import { unauthenticatedApiLocation } from '../../config/risks/plaintext.ts'
 import { SecretMissing } from '../../config/secret.ts'
 import type { AlertingDependency, AlertingPath } from '../../core/audit/types.ts'
-import { inPath } from '../../io/process/in-path.ts'
+import { isProgramInPath } from '../../io/process/in-path.ts'
 import type { AlertingStatus } from '../../ports/alerting.ts'
-import { ownAddresses } from '../configuration/surroundings.ts'
+import { listLocalAddresses } from '../configuration/machine-facts.ts'
 import { defaultGateway } from '../default-gateway.ts'
 
 /** The values of TMPFS_MAGIC and RAMFS_MAGIC from statfs(2). */
 const MEMORY_FILESYSTEMS = new Set([0x01021994, 0x858458f6])
 const DNS_TIMEOUT_MS = 3_000
-const IMAGE_VARIABLE = 'PROXMOX_WATCHDOG_IMAGE'
+const IMAGE_ENV_VAR = 'PROXMOX_WATCHDOG_IMAGE'
 
 type UnresolvedDependency = Pick<AlertingDependency, 'what' | 'name'> & { readonly hosts: readonly string[] }
 
@@ -26,23 +26,23 @@ export async function gatherAlertDependencies(
   alerting: AlertingStatus | undefined,
 ): Promise<AlertingPath> {
   const { channels, heartbeats, relay } = configuration.alerting
-  const image = process.env[IMAGE_VARIABLE]
+  const image = process.env[IMAGE_ENV_VAR]
   const drill = alerting && {
     ...(alerting.drill === undefined ? {} : { lastMs: alerting.drill.startedMs, lastOk: alerting.drill.ok }),
-    ...(alerting.drillOkMs === undefined ? {} : { lastOkMs: alerting.drillOkMs }),
+    ...(alerting.lastSuccessfulDrillMs === undefined ? {} : { lastOkMs: alerting.lastSuccessfulDrillMs }),
   }
   return {
     nowMs,
-    ownAddresses: ownAddresses(),
+    ownAddresses: listLocalAddresses(),
     relied: await Promise.all(listDependencies(configuration).map(resolveDependency)),
     channels: channels.map(({ name }) => name),
     heartbeats: heartbeats.map(({ name }) => name),
     relay: relay !== undefined,
     drill,
-    fping: inPath('fping', process.env.PATH ?? ''),
+    fping: isProgramInPath('fping', process.env.PATH ?? ''),
     stateDirectory: configuration.stateDirectory,
     stateOnTmpfs: isOnMemoryFilesystem(configuration.stateDirectory),
-    openApi: apiExposureOf(configuration.http),
+    openApi: getApiExposure(configuration.http),
     ...(image === undefined || image === ''
       ? {}
       : { image: { reference: image, pinned: /@sha256:[0-9a-f]{64}$/.test(image) } }),
@@ -82,13 +82,13 @@ async function resolveDependency({ what, name, hosts }: UnresolvedDependency): P
  */
 async function resolveAddresses(host: string): Promise<readonly string[]> {
   if (isIP(host) !== 0) return [host]
-  const late = new AbortController()
-  const limit = sleep(DNS_TIMEOUT_MS, [], { signal: late.signal, ref: false }).catch(() => [])
-  const looked = lookup(host, { all: true })
-    .then((all) => all.map(({ address }) => address))
+  const timeoutController = new AbortController()
+  const timeout = sleep(DNS_TIMEOUT_MS, [], { signal: timeoutController.signal, ref: false }).catch(() => [])
+  const lookupResult = lookup(host, { all: true })
+    .then((records) => records.map(({ address }) => address))
     .catch(() => [])
-  const addresses = await Promise.race([looked, limit])
-  late.abort()
+  const addresses = await Promise.race([lookupResult, timeout])
+  timeoutController.abort()
   return addresses
 }
 
@@ -108,15 +108,15 @@ const MAX_DEPTH = 4
  * only its host is used.
  */
 export function extractHostNames(settings: unknown): readonly string[] {
-  return [...new Set(typeof settings === 'string' ? hostOf(settings) : collectHosts(settings, 0))]
+  return [...new Set(typeof settings === 'string' ? parseHost(settings) : collectHosts(settings, 0))]
 }
 
 function collectHosts(value: unknown, depth: number): string[] {
   if (typeof value !== 'object' || value === null || depth > MAX_DEPTH) return []
-  return Object.entries(value).flatMap(([key, each]) => {
-    const texts = Array.isArray(each) ? each : [each]
-    const own = ADDRESS_FIELDS.has(key) ? texts.flatMap((text) => hostOf(revealText(text))) : []
-    return [...own, ...texts.flatMap((text) => collectHosts(text, depth + 1))]
+  return Object.entries(value).flatMap(([key, fieldValue]) => {
+    const items = Array.isArray(fieldValue) ? fieldValue : [fieldValue]
+    const hosts = ADDRESS_FIELDS.has(key) ? items.flatMap((text) => parseHost(revealText(text))) : []
+    return [...hosts, ...items.flatMap((text) => collectHosts(text, depth + 1))]
   })
 }
 
@@ -133,7 +133,7 @@ function revealText(value: unknown): string {
 }
 
 /** Extracts the host from text such as `https://10.0.0.1:8006/x`, `10.0.0.1:9999` or `strip.lan`. */
-function hostOf(text: string): string[] {
+function parseHost(text: string): string[] {
   const url = /^[a-z][a-z0-9+.-]*:\/\//i.test(text) ? URL.parse(text) : URL.parse(`any://${bracketIpv6(text)}`)
   const host = url?.hostname.replace(/^\[|\]$/g, '') ?? ''
   return /^[A-Za-z0-9][A-Za-z0-9.:_-]*$/.test(host) ? [host] : []
@@ -143,7 +143,7 @@ function bracketIpv6(text: string): string {
   return isIP(text) === 6 ? `[${text}]` : text
 }
 
-function apiExposureOf(http: Configuration['http']): AlertingPath['openApi'] {
+function getApiExposure(http: Configuration['http']): AlertingPath['openApi'] {
   const where = unauthenticatedApiLocation(http)
   return where === undefined ? undefined : { where, withPage: http.read === 'everybody' }
 }

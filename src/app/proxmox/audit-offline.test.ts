@@ -3,7 +3,7 @@ import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { afterEach, describe, expect, it } from 'vitest'
 import { selfSigned } from '../../../test/sockets/certificate.ts'
-import { pveNode } from '../../clients/proxmox/testing/pve-node.ts'
+import { pveNodeScript } from '../../clients/proxmox/testing/pve-node.ts'
 import { PveServer } from '../../clients/proxmox/testing/pve-server.ts'
 import { InMemorySecret, Secret } from '../../config/secret.ts'
 import { loadConfiguration } from '../configuration/load.ts'
@@ -25,7 +25,7 @@ describe('an audit without a running watchdog', () => {
     folder = mkdtempSync(join(tmpdir(), 'audit-'))
     writeFileSync(join(folder, 'secret'), '11111111-2222-3333-4444-555555555555')
     for (const node of ['pve1', 'pve2', 'pve3']) {
-      const script = pveNode(node, ({ path }) =>
+      const script = pveNodeScript(node, ({ path }) =>
         path.endsWith('/journal') ? { data: ['s=1;b=2', MUX.replace('pve1', node), 's=1;b=2'] } : undefined,
       )
       open.push(await new PveServer(key, script).start())

@@ -5,7 +5,7 @@ import { audit } from '../../core/audit/audit.ts'
 import type { AuditFinding } from '../../core/audit/types.ts'
 import type { ClusterWatch } from '../../ports/cluster.ts'
 import { SystemClock } from '../system-clock.ts'
-import { configuredClusters } from './configured.ts'
+import { configuredClusters } from './configured-clusters.ts'
 import { collectAuditInput } from './gather-audit.ts'
 import { HostNodeMatcher } from './host-matching.ts'
 
@@ -15,25 +15,25 @@ const RECHECK_INTERVAL_MS = 200
 /** Runs the audit from a single poll of each cluster, without a running watchdog. */
 export async function auditOffline(configuration: Configuration): Promise<readonly AuditFinding[]> {
   const clock = new SystemClock()
-  const configured = configuredClusters(configuration)
-  const watches = configured.map(({ settings }) => watchCluster(settings, { clock, random: Math.random }))
-  const matching = new HostNodeMatcher(clock, () => configuration)
-  const shells = configured.flatMap(({ settings: { cluster }, ssh }, index) => {
-    const hostOf = (node: string) => matching.hostOf(cluster, node, watches[index]?.views())
+  const clusters = configuredClusters(configuration)
+  const watches = clusters.map(({ settings }) => watchCluster(settings, { clock, random: Math.random }))
+  const hostMatcher = new HostNodeMatcher(clock, () => configuration)
+  const shells = clusters.flatMap(({ settings: { cluster }, ssh }, index) => {
+    const hostOf = (node: string) => hostMatcher.findHostName(cluster, node, watches[index]?.views())
     return ssh === undefined ? [] : [withNodeNameLookup(createNodeShell(cluster, ssh), hostOf)]
   })
   try {
-    if (configured.length > 0) await matching.resolve()
+    if (clusters.length > 0) await hostMatcher.resolve()
     for (
-      let waited = 0;
-      waited < INITIAL_POLL_TIMEOUT_MS && !watches.every(hasInitialData);
-      waited += RECHECK_INTERVAL_MS
+      let waitedMs = 0;
+      waitedMs < INITIAL_POLL_TIMEOUT_MS && !watches.every(hasInitialData);
+      waitedMs += RECHECK_INTERVAL_MS
     )
       await clock.sleep(RECHECK_INTERVAL_MS)
     // The guest configurations can be read only after the guests have been listed. The audit needs them to check the
     // guest that runs the watchdog.
     await Promise.all(watches.map((watch) => watch.refresh(['guests', 'replication', 'storage', 'ceph'])))
-    return audit(await collectAuditInput({ configuration, clock, watches, shells, matching, disarmed: [] }))
+    return audit(await collectAuditInput({ configuration, clock, watches, shells, hostMatcher, disarmed: [] }))
   } finally {
     await Promise.all(watches.map((watch) => watch.close()))
   }
@@ -45,11 +45,11 @@ function hasInitialData(watch: ClusterWatch): boolean {
   return watch.endpoints().every(({ node, ok, lastError }) => {
     if (!ok) return lastError !== undefined
     const view = views[node ?? '']
-    const has = (read: unknown, error: unknown) => read !== undefined || error !== undefined
+    const isSettled = (data: unknown, error: unknown) => data !== undefined || error !== undefined
     return (
-      has(view?.own, view?.errors.node) &&
-      has(view?.resources, view?.errors.resources) &&
-      has(view?.ha, view?.errors.ha)
+      isSettled(view?.own, view?.errors.node) &&
+      isSettled(view?.resources, view?.errors.resources) &&
+      isSettled(view?.ha, view?.errors.ha)
     )
   })
 }

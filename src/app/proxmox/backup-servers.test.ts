@@ -1,25 +1,25 @@
 import { X509Certificate } from 'node:crypto'
 import { afterAll, beforeAll, beforeEach, expect, test } from 'vitest'
-import { type BackupServerSettings, createBackupServer } from '../../clients/pbs/backup-server.ts'
+import { type BackupServerSettings, createBackupServerClient } from '../../clients/pbs/backup-server.ts'
 import { formatProblems } from '../../config/problem.ts'
-import { CHECKS, declaredBy } from '../../core/checks/catalog.ts'
-import { backupServerContext } from '../../core/checks/frame/context.ts'
-import { observationsOf, runChecks } from '../../core/checks/frame/judge.ts'
+import { CHECKS, collectDeclarations } from '../../core/checks/catalog.ts'
+import { createBackupServerContext } from '../../core/checks/frame/context.ts'
+import { runChecks, toAlertObservations } from '../../core/checks/frame/evaluate.ts'
 import { type ReadingRecord, readingKey, runReading } from '../../core/checks/frame/reading.ts'
 import { buildClusterModel } from '../../core/cluster/model.ts'
-import { buildClusterViews, guest, NOW, NOW_S, read } from '../../core/cluster/testing/lab.ts'
-import { later } from '../../core/time.ts'
+import { buildClusterViews, guest, NOW, NOW_S, timedReading } from '../../core/cluster/testing/lab.ts'
+import { addMs } from '../../core/time.ts'
 import { ManualClock } from '../../engine/testing/manual-clock.ts'
 import { LAB_CERTIFICATE } from '../../lab/servers/certificate.ts'
-import type { PbsFault, Snapshot } from '../../lab/servers/pbs/answers.ts'
 import { LAB_PBS_TOKEN, PbsServer } from '../../lab/servers/pbs/pbs-server.ts'
+import type { PbsFault, PbsSnapshot } from '../../lab/servers/pbs/routes.ts'
 import { loadConfiguration } from '../configuration/load.ts'
 import { BackupServerClients } from './backup-servers.ts'
 import { checkBackupServer } from './check-backup-server.ts'
 
 const DAY_S = 86_400
 const FINGERPRINT = new X509Certificate(LAB_CERTIFICATE).fingerprint256
-const SNAPSHOTS = [2, 0.2].flatMap((days): Snapshot[] => [
+const SNAPSHOTS = [2, 0.2].flatMap((days): PbsSnapshot[] => [
   { type: 'vm', id: '100', timeS: NOW_S - days * DAY_S },
   { type: 'ct', id: '101', timeS: NOW_S - days * DAY_S },
 ])
@@ -34,7 +34,7 @@ const JOB = { id: 'nightly', enabled: true, schedule: '03:00', storage: 'far' }
 const CLUSTER = buildClusterModel(
   buildClusterViews({
     guests: [guest(100, 'pve1'), guest(101, 'pve1', { type: 'lxc' })],
-    view: { backups: read({ jobs: [JOB], notBackedUp: [], serverStorages: [STORAGE] }) },
+    view: { backups: timedReading({ jobs: [JOB], notBackedUp: [], serverStorages: [STORAGE] }) },
   }),
   NOW,
 )
@@ -57,12 +57,12 @@ function settingsWith(more: Partial<BackupServerSettings> = {}): BackupServerSet
 
 /** Makes every reading at each of the given minutes, and returns the findings after the last. */
 async function check(more: Partial<BackupServerSettings> = {}, minutes = [0]) {
-  const client = createBackupServer(settingsWith(more))
+  const client = createBackupServerClient(settingsWith(more))
   const readings = new Map<string, ReadingRecord>()
   let now = NOW
   for (const minute of minutes) {
-    now = later(NOW, minute * 60_000)
-    for (const reading of declaredBy(CHECKS['backup-server'], (each) => each.readings)) {
+    now = addMs(NOW, minute * 60_000)
+    for (const reading of collectDeclarations(CHECKS['backup-server'], (each) => each.readings)) {
       const key = readingKey(reading, '')
       const previous = readings.get(key)?.last?.value
       const steps = runReading(reading, {
@@ -81,8 +81,8 @@ async function check(more: Partial<BackupServerSettings> = {}, minutes = [0]) {
     }
   }
   const inputs = { readings, mayBeOff: client.mayBeOff, grantCommand: client.grantCommand }
-  const { findings } = observationsOf(
-    runChecks('backup-server', CHECKS['backup-server'], backupServerContext('vault', now, [CLUSTER], inputs)),
+  const { findings } = toAlertObservations(
+    runChecks('backup-server', CHECKS['backup-server'], createBackupServerContext('vault', now, [CLUSTER], inputs)),
   )
   return {
     alerts: findings.map(({ name, subject }) => `${name} ${subject}`).sort(),

@@ -1,5 +1,5 @@
 import type { Configuration } from '../../config/configuration.ts'
-import type { ServerIdentity } from '../../core/cluster/server-storages.ts'
+import type { BackupServerIdentity } from '../../core/cluster/server-storages.ts'
 import type { BackupServer } from '../../ports/check-source.ts'
 
 /**
@@ -10,17 +10,17 @@ export class BackupServerClients {
   #clients = new Map<string, BackupServer>()
 
   async use({ pbs }: Configuration): Promise<readonly BackupServer[]> {
-    const before = this.#clients
+    const previousClients = this.#clients
     this.#clients = new Map()
     for (const settings of pbs) {
-      const { createBackupServer } = await import('../../clients/pbs/backup-server.ts')
+      const { createBackupServerClient } = await import('../../clients/pbs/backup-server.ts')
       const key = JSON.stringify(settings)
-      this.#clients.set(key, before.get(key) ?? createBackupServer(settings))
+      this.#clients.set(key, previousClients.get(key) ?? createBackupServerClient(settings))
     }
     return [...this.#clients.values()]
   }
 
-  thatMayBeOff(): readonly ServerIdentity[] {
+  listIntermittentServers(): readonly BackupServerIdentity[] {
     return [...this.#clients.values()].flatMap(({ mayBeOff, identity }) => (mayBeOff && identity) || [])
   }
 }

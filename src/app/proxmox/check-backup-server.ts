@@ -1,11 +1,11 @@
-import { type BackupServerSettings, createBackupServer } from '../../clients/pbs/backup-server.ts'
-import { CHECKS, declaredBy } from '../../core/checks/catalog.ts'
+import { type BackupServerSettings, createBackupServerClient } from '../../clients/pbs/backup-server.ts'
+import { CHECKS, collectDeclarations } from '../../core/checks/catalog.ts'
 import { runReading } from '../../core/checks/frame/reading.ts'
 import type { RequiredPrivilege } from '../../core/cluster/sections.ts'
 import type { ApiFailure } from '../../core/cluster/types.ts'
 import type { Clock } from '../../ports/clock.ts'
 
-export type BackupServerAccess = {
+export type BackupServerCheckResult = {
   readonly server: string
   readonly ok: boolean
   /** False if the server did not respond. The result is still `ok` if the server is configured with `mayBeOff`. */
@@ -16,27 +16,35 @@ export type BackupServerAccess = {
 }
 
 /** The failures after which every further request would fail in the same way. */
-const FATAL: ReadonlySet<ApiFailure> = new Set(['unauthorized', 'tls', 'fingerprint-mismatch', 'secret-missing'])
+const FATAL_FAILURE_CODES: ReadonlySet<ApiFailure> = new Set([
+  'unauthorized',
+  'tls',
+  'fingerprint-mismatch',
+  'secret-missing',
+])
 
 /** Checks access to a Backup Server by running each query once. It needs no running watchdog and changes nothing. */
-export async function checkBackupServer(settings: BackupServerSettings, clock: Clock): Promise<BackupServerAccess> {
-  const client = createBackupServer(settings)
+export async function checkBackupServer(
+  settings: BackupServerSettings,
+  clock: Clock,
+): Promise<BackupServerCheckResult> {
+  const client = createBackupServerClient(settings)
   const { signal } = new AbortController()
   const server = settings.name
-  const trouble: string[] = []
+  const errors: string[] = []
   const missing: RequiredPrivilege[] = []
-  for (const reading of declaredBy(CHECKS['backup-server'], (check) => check.readings)) {
+  for (const reading of collectDeclarations(CHECKS['backup-server'], (check) => check.readings)) {
     const steps = runReading(reading, { node: '', now: clock.now(), clusters: [] })
     let step = steps.next()
     while (!step.done) step = steps.next(await client.get(step.value, { section: reading.name, signal }))
     if (step.value.ok) continue
     const { code, sentence } = step.value
-    trouble.push(sentence)
+    errors.push(sentence)
     if (code === 'unreachable' || code === 'timeout')
-      return { server, ok: settings.mayBeOff, reachable: false, trouble }
+      return { server, ok: settings.mayBeOff, reachable: false, trouble: errors }
     if (code === 'forbidden') missing.push(...reading.needs)
-    if (FATAL.has(code)) break
+    if (FATAL_FAILURE_CODES.has(code)) break
   }
-  const mend = missing.length === 0 ? undefined : client.grantCommand(missing)
-  return { server, ok: trouble.length === 0, reachable: true, trouble: [...new Set(trouble)], mend }
+  const grantCommand = missing.length === 0 ? undefined : client.grantCommand(missing)
+  return { server, ok: errors.length === 0, reachable: true, trouble: [...new Set(errors)], mend: grantCommand }
 }

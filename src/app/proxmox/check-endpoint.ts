@@ -4,7 +4,7 @@ import { readPermissions } from '../../clients/proxmox/reading/permissions.ts'
 import { readClusterStatus } from '../../clients/proxmox/reading/status.ts'
 import { readVersion } from '../../clients/proxmox/reading/version.ts'
 import type { ProxmoxEndpoint } from '../../clients/proxmox/settings.ts'
-import type { Permissions } from '../../core/audit/access/missing.ts'
+import type { Permissions } from '../../core/audit/access/privileges.ts'
 import type { ClusterStatus } from '../../core/cluster/types.ts'
 import type { TlsSettings } from '../../io/tls/pinning.ts'
 
@@ -50,59 +50,68 @@ const CHECK_CALL_OPTIONS = { section: 'check' } as const
  */
 export async function checkEndpoint(
   api: Endpoint,
-  configured: ProxmoxEndpoint,
+  endpointConfig: ProxmoxEndpoint,
   clusterTls: TlsSettings | undefined,
 ): Promise<EndpointCheckResult> {
-  const tls = configured.tls ?? clusterTls
-  const fingerprint = await fetchFingerprint(configured.url)
+  const tls = endpointConfig.tls ?? clusterTls
+  const fingerprint = await fetchFingerprint(endpointConfig.url)
   const base = {
     endpoint: api.name,
     asked: true,
     trust: tlsVerificationMethod(tls),
     fingerprint,
   }
-  const failed = (
+  const toFailure = (
     failure: Pick<CallFailure, 'code' | 'sentence'>,
-    more: Partial<EndpointCheck> = {},
+    extraFields: Partial<EndpointCheck> = {},
   ): EndpointCheckResult => ({
     check: {
       ...base,
-      ...more,
+      ...extraFields,
       ok: false,
       code: failure.code,
       trouble: [failure.sentence],
       ...(failure.code === 'unauthorized' ? { tokenAccepted: false } : {}),
     },
   })
-  const first = await api.call({ method: 'GET', path: '/version' }, CHECK_CALL_OPTIONS)
-  if (!first.ok) return failed(first)
-  const version = readVersion(first.value.data)
-  if (version === undefined) return failed(malformedResponse('/version'))
-  const { clockS, clockOursS } = first.value
+  const versionResponse = await api.call({ method: 'GET', path: '/version' }, CHECK_CALL_OPTIONS)
+  if (!versionResponse.ok) return toFailure(versionResponse)
+  const version = readVersion(versionResponse.value.data)
+  if (version === undefined) return toFailure(malformedResponse('/version'))
+  const { clockS, clockOursS } = versionResponse.value
   const clockOffsetS = clockS === undefined ? undefined : Math.round(clockS - clockOursS)
-  const known = {
+  const versionFields = {
     version: version.version,
     tokenAccepted: true,
     clockOffsetS,
   }
-  const second = await api.call({ method: 'GET', path: '/cluster/status' }, CHECK_CALL_OPTIONS)
-  const status = second.ok ? readClusterStatus(second.value.data) : undefined
-  const third = await api.call({ method: 'GET', path: '/access/permissions' }, CHECK_CALL_OPTIONS)
-  const permissions = third.ok ? readPermissions(third.value.data) : undefined
-  const reported = { status, permissions }
+  const statusResponse = await api.call({ method: 'GET', path: '/cluster/status' }, CHECK_CALL_OPTIONS)
+  const status = statusResponse.ok ? readClusterStatus(statusResponse.value.data) : undefined
+  const permissionsResponse = await api.call({ method: 'GET', path: '/access/permissions' }, CHECK_CALL_OPTIONS)
+  const permissions = permissionsResponse.ok ? readPermissions(permissionsResponse.value.data) : undefined
+  const details = { status, permissions }
   if (status === undefined)
-    return { ...failed(second.ok ? malformedResponse('/cluster/status') : second, known), ...reported }
+    return {
+      ...toFailure(statusResponse.ok ? malformedResponse('/cluster/status') : statusResponse, versionFields),
+      ...details,
+    }
   if (permissions === undefined)
-    return { ...failed(third.ok ? malformedResponse('/access/permissions') : third, known), ...reported }
+    return {
+      ...toFailure(
+        permissionsResponse.ok ? malformedResponse('/access/permissions') : permissionsResponse,
+        versionFields,
+      ),
+      ...details,
+    }
   return {
     check: {
       ...base,
-      ...known,
+      ...versionFields,
       ...statusFields(status),
       ok: true,
       trouble: endpointWarnings(base.trust, fingerprint, clockOffsetS, status),
     },
-    ...reported,
+    ...details,
   }
 }
 
@@ -157,12 +166,12 @@ export function fetchFingerprint(url: string): Promise<string | undefined> {
   return new Promise((resolve) => {
     const host = hostname.replace(/^\[|\]$/g, '')
     const socket = connect({ host, port: Number(port === '' ? 443 : port), rejectUnauthorized: false })
-    const end = (fingerprint?: string) => {
+    const finish = (fingerprint?: string) => {
       socket.destroy()
       resolve(fingerprint)
     }
-    socket.setTimeout(FINGERPRINT_TIMEOUT_MS, () => end())
-    socket.on('error', () => end())
-    socket.on('secureConnect', () => end(socket.getPeerX509Certificate()?.fingerprint256))
+    socket.setTimeout(FINGERPRINT_TIMEOUT_MS, () => finish())
+    socket.on('error', () => finish())
+    socket.on('secureConnect', () => finish(socket.getPeerX509Certificate()?.fingerprint256))
   })
 }

@@ -1,9 +1,9 @@
 import { afterEach, describe, expect, test } from 'vitest'
 import { selfSigned } from '../../../test/sockets/certificate.ts'
 import { renderProxmoxCheck } from '../../cli/render/proxmox.ts'
-import { painter } from '../../cli/text/paint.ts'
+import { createPainter } from '../../cli/text/paint.ts'
 import type { ProxmoxEndpoint } from '../../clients/proxmox/settings.ts'
-import { pveNode, statusOf } from '../../clients/proxmox/testing/pve-node.ts'
+import { buildClusterStatus, pveNodeScript } from '../../clients/proxmox/testing/pve-node.ts'
 import { PveServer, type ReceivedRequest, type ScriptedResponse } from '../../clients/proxmox/testing/pve-server.ts'
 import { InMemorySecret } from '../../config/secret.ts'
 import type { ProxmoxFeature } from '../../core/audit/access/features.ts'
@@ -31,7 +31,7 @@ async function server(
   changes: (asked: ReceivedRequest) => ScriptedResponse | undefined = () => undefined,
 ) {
   const now = { headers: { date: new Date(WALL_MS).toUTCString() } }
-  const script = pveNode(node, changes)
+  const script = pveNodeScript(node, changes)
   const each = await new PveServer(key, (asked) => {
     const answer = script(asked)
     return answer === undefined ? undefined : { ...answer, headers: { ...now.headers, ...answer.headers } }
@@ -61,7 +61,7 @@ const steady = (text: string) =>
     .replaceAll(/clock off by -?[01] s/g, 'clock off by 0 s')
 
 const text = async (...args: Parameters<typeof configured>) =>
-  `${steady(renderProxmoxCheck(await checkCluster(configured(...args), clock), { paint: painter(false), columns: 0 }))}\n`
+  `${steady(renderProxmoxCheck(await checkCluster(configured(...args), clock), { paint: createPainter(false), columns: 0 }))}\n`
 
 describe('proxmox check', () => {
   test('proxmox check passes for a healthy cluster', async () => {
@@ -83,7 +83,7 @@ describe('proxmox check', () => {
     const had = { ...AUDITS, '/nodes': { ...AUDITS['/'], 'Sys.Syslog': 1 }, '/nodes/pve2': { 'Sys.Audit': 1 } }
     const one = await server('pve1', permissions(had))
     const two = await server('pve2', (asked) =>
-      asked.path === '/cluster/status' ? { data: statusOf('pve2', { quorate: 0 }) } : permissions(had)(asked),
+      asked.path === '/cluster/status' ? { data: buildClusterStatus('pve2', { quorate: 0 }) } : permissions(had)(asked),
     )
     const endpoints = [{ url: one.url }, { url: two.url }]
     const features = ['views', 'journals', 'node-watchdog'] as const
@@ -99,11 +99,13 @@ describe('proxmox check', () => {
     const refused = await server('pve1', () => ({ status: 401, reason: `no such token ${SECRET}`, data: null }))
     const html = await server('pve2', () => ({ body: '<html><body>It works!</body></html>' }))
     const stranger = await server('pve3', (asked) =>
-      asked.path === '/cluster/status' ? { data: statusOf('pve3', { name: 'other' }) } : permissions(AUDITS)(asked),
+      asked.path === '/cluster/status'
+        ? { data: buildClusterStatus('pve3', { name: 'other' }) }
+        : permissions(AUDITS)(asked),
     )
     const good = await server('pve2', permissions(AUDITS))
     const late = await server('pve1', (asked) => {
-      const answer = permissions(AUDITS)(asked) ?? pveNode('pve1')(asked)
+      const answer = permissions(AUDITS)(asked) ?? pveNodeScript('pve1')(asked)
       return answer && { ...answer, headers: { date: new Date(WALL_MS - 90_000).toUTCString() } }
     })
     const endpoints = [

@@ -1,12 +1,12 @@
 import { Endpoint } from '../../clients/proxmox/api/endpoint.ts'
 import { Semaphore } from '../../clients/proxmox/api/semaphore.ts'
-import { findForeignEndpoints } from '../../clients/proxmox/same-cluster.ts'
+import { findForeignEndpoints } from '../../clients/proxmox/foreign-endpoints.ts'
 import { oldestMajorVersion, PROXMOX_FEATURES, type ProxmoxFeature } from '../../core/audit/access/features.ts'
-import { type MissingPrivilege, missingPrivilegesFor, type Permissions } from '../../core/audit/access/missing.ts'
+import { findMissingPrivileges, type MissingPrivilege, type Permissions } from '../../core/audit/access/privileges.ts'
 import type { ClusterStatus } from '../../core/cluster/types.ts'
 import type { Clock } from '../../ports/clock.ts'
 import { checkEndpoint, type EndpointCheck } from './check-endpoint.ts'
-import type { ConfiguredCluster } from './configured.ts'
+import type { ConfiguredCluster } from './configured-clusters.ts'
 
 export type FeatureCheck = {
   readonly feature: ProxmoxFeature
@@ -28,53 +28,57 @@ export type ClusterCheck = {
 /** Checks all endpoints of a cluster in parallel. It needs no running watchdog and changes nothing. */
 export async function checkCluster(configured: ConfiguredCluster, clock: Clock): Promise<ClusterCheck> {
   const { settings, features } = configured
-  const overall = new Semaphore(4 * Math.max(1, settings.endpoints.length))
-  const asked = await Promise.all(
+  const clusterSemaphore = new Semaphore(4 * Math.max(1, settings.endpoints.length))
+  const results = await Promise.all(
     settings.endpoints.map(async (endpoint) => {
       const { auth, tls, timeoutMs } = settings
-      const api = new Endpoint(endpoint, { clock, auth, timeoutMs, overall, tls })
-      const seen = await checkEndpoint(api, endpoint, tls).finally(() => api.close())
-      return { ...seen, configuredNode: endpoint.node }
+      const api = new Endpoint(endpoint, { clock, auth, timeoutMs, clusterSemaphore, tls })
+      const result = await checkEndpoint(api, endpoint, tls).finally(() => api.close())
+      return { ...result, configuredNode: endpoint.node }
     }),
   )
-  const reported = asked.flatMap(({ check, status, configuredNode }) =>
+  const endpointStatuses = results.flatMap(({ check, status, configuredNode }) =>
     status === undefined ? [] : [{ endpoint: check.endpoint, status, configuredNode }],
   )
-  const foreign = findForeignEndpoints(reported)
-  const endpoints = asked.map(({ check }): EndpointCheck => {
-    const strange = foreign.get(check.endpoint)
-    return strange === undefined ? check : { ...check, ok: false, trouble: [...check.trouble, strange] }
+  const foreignEndpoints = findForeignEndpoints(endpointStatuses)
+  const endpoints = results.map(({ check }): EndpointCheck => {
+    const foreignReason = foreignEndpoints.get(check.endpoint)
+    return foreignReason === undefined ? check : { ...check, ok: false, trouble: [...check.trouble, foreignReason] }
   })
-  const permissions = asked.find(({ permissions: each }) => each !== undefined)?.permissions
+  const permissions = results.find(({ permissions: granted }) => granted !== undefined)?.permissions
   const major = oldestMajorVersion(endpoints.map(({ version }) => version))
-  const checked = permissions === undefined ? [] : checkFeaturePrivileges(features, permissions, major)
-  const lacking = checked.some(({ wanted, missing }) => wanted && missing.length > 0)
+  const featureChecks = permissions === undefined ? [] : checkFeaturePrivileges(features, permissions, major)
+  const lacksPrivileges = featureChecks.some(({ wanted, missing }) => wanted && missing.length > 0)
   return {
     cluster: settings.cluster,
-    ok: endpoints.every(({ ok }) => ok) && endpoints.length > 0 && checked.length > 0 && !lacking,
-    endpoints: [...endpoints, ...membersWithoutEndpoint(reported.map(({ status }) => status))],
-    features: checked,
-    mend: lacking ? privilegeGrantCommands(configured, checked, endpoints) : [],
+    ok: endpoints.every(({ ok }) => ok) && endpoints.length > 0 && featureChecks.length > 0 && !lacksPrivileges,
+    endpoints: [...endpoints, ...membersWithoutEndpoint(endpointStatuses.map(({ status }) => status))],
+    features: featureChecks,
+    mend: lacksPrivileges ? privilegeGrantCommands(configured, featureChecks, endpoints) : [],
   }
 }
 
 function checkFeaturePrivileges(
-  wanted: readonly ProxmoxFeature[],
+  enabledFeatures: readonly ProxmoxFeature[],
   permissions: Permissions,
   major: number,
 ): FeatureCheck[] {
   return PROXMOX_FEATURES.map((feature) => ({
     feature,
-    wanted: feature === 'views' || wanted.includes(feature),
-    missing: missingPrivilegesFor(feature, permissions, major),
+    wanted: feature === 'views' || enabledFeatures.includes(feature),
+    missing: findMissingPrivileges(feature, permissions, major),
   }))
 }
 
 /** Lists the online members that have no endpoint of their own and are known only through other nodes. */
 function membersWithoutEndpoint(statuses: readonly ClusterStatus[]): EndpointCheck[] {
-  const local = new Set(statuses.flatMap(({ members }) => members.filter((each) => each.local).map(({ name }) => name)))
-  const all = new Map(statuses.flatMap(({ members }) => members.map((member) => [member.name, member] as const)))
-  return [...all.values()]
+  const local = new Set(
+    statuses.flatMap(({ members }) => members.filter((member) => member.local).map(({ name }) => name)),
+  )
+  const membersByName = new Map(
+    statuses.flatMap(({ members }) => members.map((member) => [member.name, member] as const)),
+  )
+  return [...membersByName.values()]
     .filter(({ name, online }) => online && !local.has(name))
     .map(({ name, ip }) => ({
       endpoint: ip === undefined ? name : `https://${ip.includes(':') ? `[${ip}]` : ip}:8006`,
@@ -87,22 +91,22 @@ function membersWithoutEndpoint(statuses: readonly ClusterStatus[]): EndpointChe
 
 function privilegeGrantCommands(
   { settings, features }: ConfiguredCluster,
-  checked: readonly FeatureCheck[],
+  featureChecks: readonly FeatureCheck[],
   endpoints: readonly EndpointCheck[],
 ): string[] {
-  const wanted = PROXMOX_FEATURES.filter((each) => each === 'views' || features.includes(each))
+  const requiredFeatures = PROXMOX_FEATURES.filter((entry) => entry === 'views' || features.includes(entry))
   const { auth } = settings
   const [user, token] = auth.kind === 'token' ? auth.id.split('!') : [auth.username]
-  const who = `--user ${user} ${token === undefined ? '--no-token' : `--token ${token}`}`
+  const identityFlags = `--user ${user} ${token === undefined ? '--no-token' : `--token ${token}`}`
   const major = oldestMajorVersion(endpoints.map(({ version }) => version))
-  const further = checked
-    .filter((each) => each.wanted)
+  const nestedPaths = featureChecks
+    .filter((entry) => entry.wanted)
     .flatMap(({ missing }) => missing.map(({ path }) => path))
     .filter((path) => path.lastIndexOf('/') > 0)
   return [
-    `proxmox-watchdog proxmox role ${who} --features ${wanted.join(',')} --pve ${major}`,
+    `proxmox-watchdog proxmox role ${identityFlags} --features ${requiredFeatures.join(',')} --pve ${major}`,
     ...mixedVersionHint(endpoints, major),
-    ...[...new Set(further)].map(
+    ...[...new Set(nestedPaths)].map(
       (path) => `# ${path} has its own ACL entry, which overrides inherited privileges: remove or extend it.`,
     ),
   ]
@@ -110,10 +114,10 @@ function privilegeGrantCommands(
 
 /** Returns a hint for a partly upgraded cluster, in which the nodes support different sets of privileges. */
 function mixedVersionHint(endpoints: readonly EndpointCheck[], major: number): string[] {
-  const reported = endpoints.filter(({ version }) => version !== undefined)
-  const old = reported.filter(({ version }) => oldestMajorVersion([version]) === major)
-  if (old.length === reported.length) return []
+  const versionedEndpoints = endpoints.filter(({ version }) => version !== undefined)
+  const oldestEndpoints = versionedEndpoints.filter(({ version }) => oldestMajorVersion([version]) === major)
+  if (oldestEndpoints.length === versionedEndpoints.length) return []
   return [
-    `# Run this command on ${old[0]?.node ?? 'the node with the oldest version'}, and check again once all nodes are upgraded.`,
+    `# Run this command on ${oldestEndpoints[0]?.node ?? 'the node with the oldest version'}, and check again once all nodes are upgraded.`,
   ]
 }

@@ -2,32 +2,32 @@ import { watchCluster } from '../../clients/proxmox/watch.ts'
 import { createNodeShell, withNodeNameLookup } from '../../clients/ssh/node-shell.ts'
 import type { createHostUpdater } from '../../clients/ssh/updates/host-updater.ts'
 import { sendWakeOnLan } from '../../clients/wake-on-lan/magic-packet.ts'
-import { ActionRunner, type ActionRunnerParts } from '../../engine/actions/runner.ts'
+import { ActionRunner, type ActionRunnerDeps } from '../../engine/actions/runner.ts'
 import type { Actions } from '../../ports/actions.ts'
 import type { ClusterWatch } from '../../ports/cluster.ts'
 import type { HostUpdater } from '../../ports/host-updater.ts'
 import type { NodeShell } from '../../ports/node-shell.ts'
 import type { NodeAccess, WritableCluster, WritableShell, WritableUpdater } from '../../ports/write-access.ts'
-import type { ConfiguredCluster } from './configured.ts'
+import type { ConfiguredCluster } from './configured-clusters.ts'
 
-export type ClientsParts = Pick<ActionRunnerParts, 'clock' | 'state' | 'gate' | 'hostOf'> & {
+export type ClusterClientsDeps = Pick<ActionRunnerDeps, 'clock' | 'state' | 'gate' | 'findHostName'> & {
   readonly nodeAccess?: NodeAccess
 }
 
 /** Owns the daemon's Proxmox and SSH clients. Only the action runner gets write access to them. */
 export class ClusterClients {
   readonly actions: Actions
-  readonly #parts: ClientsParts
-  readonly #closing = new AbortController()
+  readonly #deps: ClusterClientsDeps
+  readonly #closeController = new AbortController()
   #clusters: readonly ConfiguredCluster[] = []
   #watches = new Map<string, WritableCluster>()
   #createUpdater: typeof createHostUpdater | undefined
 
-  constructor(parts: ClientsParts) {
-    this.#parts = parts
+  constructor(deps: ClusterClientsDeps) {
+    this.#deps = deps
     this.actions = new ActionRunner({
-      ...parts,
-      closing: this.#closing.signal,
+      ...deps,
+      closeSignal: this.#closeController.signal,
       watches: () => [...this.#watches.values()],
       shells: () => this.#shells(),
       updaters: () => this.#updaters(),
@@ -40,7 +40,7 @@ export class ClusterClients {
   /** Returns an empty list until `loadUpdaters` has been called. */
   readonly updaters = (): readonly HostUpdater[] => this.#updaters()
 
-  watchOf(cluster: string): ClusterWatch | undefined {
+  getWatch(cluster: string): ClusterWatch | undefined {
     return this.watches().find((watch) => watch.cluster === cluster)
   }
 
@@ -53,33 +53,37 @@ export class ClusterClients {
    * the caller to close.
    */
   use(clusters: readonly ConfiguredCluster[]): readonly ClusterWatch[] {
-    const before = this.#watches
+    const previousWatches = this.#watches
     this.#clusters = clusters
     this.#watches = new Map(
       clusters.map(({ settings }) => {
         // The key contains references to secrets rather than their values, so rotating a secret does not recreate the
         // client.
         const key = JSON.stringify(settings)
-        return [key, before.get(key) ?? watchCluster(settings, { clock: this.#parts.clock, random: Math.random })]
+        return [
+          key,
+          previousWatches.get(key) ?? watchCluster(settings, { clock: this.#deps.clock, random: Math.random }),
+        ]
       }),
     )
-    return [...before].flatMap(([key, watch]) => (this.#watches.has(key) ? [] : [watch]))
+    return [...previousWatches].flatMap(([key, watch]) => (this.#watches.has(key) ? [] : [watch]))
   }
 
   /**
    * Closes the clients. Tasks that are running on a host or in Proxmox continue, and the next process picks them up.
    */
   async close(): Promise<void> {
-    this.#closing.abort()
+    this.#closeController.abort()
     await Promise.all(this.watches().map((watch) => watch.close()))
   }
 
   #shells(): readonly WritableShell[] {
-    const { nodeAccess, hostOf } = this.#parts
+    const { nodeAccess, findHostName } = this.#deps
     return this.#clusters.flatMap(({ settings: { cluster }, ssh }) => {
       if (ssh === undefined) return []
       return (
-        nodeAccess?.shell(cluster) ?? withNodeNameLookup(createNodeShell(cluster, ssh), (node) => hostOf(cluster, node))
+        nodeAccess?.shell(cluster) ??
+        withNodeNameLookup(createNodeShell(cluster, ssh), (node) => findHostName(cluster, node))
       )
     })
   }
@@ -87,7 +91,7 @@ export class ClusterClients {
   #updaters(): readonly WritableUpdater[] {
     return this.#clusters.flatMap(({ settings: { cluster }, ssh }) => {
       if (ssh === undefined) return []
-      return this.#parts.nodeAccess?.updater(cluster) ?? this.#createUpdater?.(cluster, ssh) ?? []
+      return this.#deps.nodeAccess?.updater(cluster) ?? this.#createUpdater?.(cluster, ssh) ?? []
     })
   }
 }

@@ -1,22 +1,22 @@
 import type { Configuration } from '../../config/configuration.ts'
-import { checkSettingsOf } from '../../config/thresholds.ts'
-import { holdsOn } from '../../core/actions/holds.ts'
-import { settingOwnersOf } from '../../core/actions/shared-settings.ts'
+import { toCheckSettings } from '../../config/thresholds.ts'
+import { listActiveHolds } from '../../core/actions/holds.ts'
+import { listSettingOwners } from '../../core/actions/shared-settings.ts'
 import { audit } from '../../core/audit/audit.ts'
 import type { AuditFinding } from '../../core/audit/types.ts'
 import type { CheckSettings } from '../../core/checks/frame/thresholds.ts'
 import type { CleanStop } from '../../core/cluster/clean-stops.ts'
 import type { ExternalFacts } from '../../core/cluster/external-facts.ts'
-import { nodeReports } from '../../core/cluster/node-reports.ts'
+import { parseNodeReports } from '../../core/cluster/node-reports.ts'
 import { isManagedElsewhere } from '../../core/power/managed-elsewhere.ts'
 import { powerPlanActiveMessage } from '../../core/queries/plan-progress.ts'
-import type { RebootWindow } from '../../core/reboots/corroborate.ts'
+import type { RebootWindow } from '../../core/reboots/event-evidence.ts'
 import type { RebootVerdict } from '../../core/reboots/types.ts'
-import { feedsOf } from '../../core/state/initial.ts'
+import { getClusterFeeds } from '../../core/state/initial.ts'
 import type { Event, State } from '../../core/state/types.ts'
-import type { At } from '../../core/time.ts'
+import type { Instant } from '../../core/time.ts'
 import { ClusterMonitor } from '../../engine/cluster/cluster-monitor.ts'
-import type { RebootReporting } from '../../engine/reboots/parts.ts'
+import type { RebootReporting } from '../../engine/reboots/deps.ts'
 import { RebootWatch } from '../../engine/reboots/reboot-watch.ts'
 import type { CheckData } from '../../ports/check-source.ts'
 import type { Clock } from '../../ports/clock.ts'
@@ -24,23 +24,23 @@ import type { GuestOrders } from '../../ports/guest-orders.ts'
 import type { GuestWatchdogs } from '../../ports/guest-watchdog.ts'
 import type { NodeKey } from '../../ports/journal-tails.ts'
 import type { NodeWatchdogs } from '../../ports/node-watchdog.ts'
-import type { RebootsAnswer } from '../../ports/reboots.ts'
-import { ownAddresses } from '../configuration/surroundings.ts'
+import type { RebootListResult } from '../../ports/reboots.ts'
+import { listLocalAddresses } from '../configuration/machine-facts.ts'
 import { BackupServerClients } from './backup-servers.ts'
 import type { ClusterClients } from './clients.ts'
-import { type ConfiguredCluster, configuredClusters } from './configured.ts'
+import { type ConfiguredCluster, configuredClusters } from './configured-clusters.ts'
+import type { ClusterServiceDeps } from './deps.ts'
 import { collectAuditInput } from './gather-audit.ts'
 import { GuestService } from './guest-service.ts'
 import { HostNodeMatcher } from './host-matching.ts'
 import { NetconsoleService } from './netconsole-service.ts'
 import { NodeWatchdogService } from './node-watchdog-service.ts'
-import { ownOutageLookup } from './own-outages.ts'
-import type { ClusterServiceParts } from './parts.ts'
-import { readingStoreOf } from './reading-store.ts'
+import { createReadingStore } from './reading-store.ts'
+import { createWatchdogOutageLookup } from './watchdog-outages.ts'
 
 /** Polls and evaluates the configured Proxmox clusters, explains node reboots, and follows configuration changes. */
 export class ClusterService {
-  readonly #parts: ClusterServiceParts
+  readonly #deps: ClusterServiceDeps
   readonly #clients: ClusterClients
   /**
    * The monitor is created only after the cluster clients exist. Otherwise it would see no clusters and resolve the
@@ -57,28 +57,28 @@ export class ClusterService {
   #clusters: readonly ConfiguredCluster[]
   #reboots: RebootWatch | undefined
 
-  constructor(parts: ClusterServiceParts) {
-    const { clock, configuration, tails, log, clients } = parts
-    this.#parts = parts
+  constructor(deps: ClusterServiceDeps) {
+    const { clock, configuration, tails, log, clients } = deps
+    this.#deps = deps
     this.#configuration = configuration
-    this.#checkSettings = checkSettingsOf(configuration.thresholds)
+    this.#checkSettings = toCheckSettings(configuration.thresholds)
     this.#clusters = configuredClusters(configuration)
-    this.#clients = parts.clients
+    this.#clients = deps.clients
     this.#journalFindings = new NodeJournalFindings(clock)
     this.#hostMatcher = new HostNodeMatcher(clock, () => this.#configuration)
     this.#guests = new GuestService({
-      ...parts,
+      ...deps,
       configuration: () => this.#configuration,
-      hostOf: (cluster, node) => this.hostOf(cluster, node),
+      findHostName: (cluster, node) => this.findHostName(cluster, node),
     })
     this.#netconsole = new NetconsoleService({ clock, tails, log })
     const { watches, shells, actions } = clients
-    this.#nodeWatchdogs = new NodeWatchdogService({ ...parts, watches, shells, actions })
+    this.#nodeWatchdogs = new NodeWatchdogService({ ...deps, watches, shells, actions })
   }
 
   async start(): Promise<void> {
     this.#clients.use(this.#clusters)
-    this.#monitor = this.#newMonitor()
+    this.#monitor = this.#createMonitor()
     this.#monitor.start()
     await this.#monitor.useBackupServers(await this.#backupServers.use(this.#configuration))
     await this.#guests.use(this.#clients.watches())
@@ -90,14 +90,14 @@ export class ClusterService {
 
   async reconfigure(configuration: Configuration): Promise<void> {
     this.#configuration = configuration
-    this.#checkSettings = checkSettingsOf(configuration.thresholds)
+    this.#checkSettings = toCheckSettings(configuration.thresholds)
     this.#clusters = configuredClusters(configuration)
-    const gone = this.#clients.use(this.#clusters)
+    const obsoleteWatches = this.#clients.use(this.#clusters)
     await this.#reboots?.stop()
     await this.#monitor?.reconfigure(this.#monitoredClusters())
     await this.#monitor?.useBackupServers(await this.#backupServers.use(configuration))
     await this.#guests.use(this.#clients.watches())
-    await Promise.all(gone.map((watch) => watch.close()))
+    await Promise.all(obsoleteWatches.map((watch) => watch.close()))
     this.#reboots = this.#createRebootWatch()
     this.#reboots.start()
     await this.#netconsole.use(configuration)
@@ -113,8 +113,8 @@ export class ClusterService {
    * Reports all cluster observations again after a leadership change, because the core state machine discarded the ones
    * that this instance made in its previous role.
    */
-  roleChanged(): void {
-    this.#guests.roleChanged()
+  handleRoleChange(): void {
+    this.#guests.handleRoleChange()
     this.#nodeWatchdogs.syncWithLeadership()
     void this.#monitor?.reconfigure(this.#monitoredClusters())
   }
@@ -123,7 +123,7 @@ export class ClusterService {
     return this.#journalFindings.of(cluster).reboots?.[node]
   }
 
-  reboots(node: string, boot?: number): Promise<RebootsAnswer> {
+  reboots(node: string, boot?: number): Promise<RebootListResult> {
     const sentence = 'Monitoring of the nodes has not started yet.'
     return this.#reboots?.reboots(node, boot) ?? Promise.resolve({ ok: false, code: 'unavailable', sentence })
   }
@@ -150,48 +150,50 @@ export class ClusterService {
     return audit(
       await collectAuditInput({
         configuration: this.#configuration,
-        clock: this.#parts.clock,
+        clock: this.#deps.clock,
         watches: this.#clients.watches(),
         shells: this.#clients.shells(),
-        matching: this.#hostMatcher,
+        hostMatcher: this.#hostMatcher,
         disarmed: disarms.rows(),
-        readings: (cluster) => this.#monitor?.inputsOf(cluster)?.readings,
-        guestTracks: (cluster) => this.#guests.monitorOf(cluster)?.tracks.all,
-        alerting: this.#parts.alerting(),
+        readings: (cluster) => this.#monitor?.getCheckInputs(cluster)?.readings,
+        guestMonitorStates: (cluster) => this.#guests.getMonitor(cluster)?.guestStates.all,
+        alerting: this.#deps.alerting(),
       }),
     )
   }
 
   readonly #backupServers = new BackupServerClients()
-  readonly #ownOutages = ownOutageLookup((wallMs) => this.#parts.eventsSince(wallMs))
+  readonly #findWatchdogOutage = createWatchdogOutageLookup((wallMs) => this.#deps.eventsSince(wallMs))
 
-  #newMonitor(): ClusterMonitor {
-    const { clock, feed, state } = this.#parts
+  #createMonitor(): ClusterMonitor {
+    const { clock, dispatch, state } = this.#deps
     return new ClusterMonitor(
       {
         clock,
-        feed,
-        feeds: () => feedsOf(state()),
+        dispatch,
+        feeds: () => getClusterFeeds(state()),
         alerts: () => state().alerts,
         settings: () => this.#checkSettings,
-        readingStoreOf: (cluster) => readingStoreOf(this.#parts.store, cluster),
-        hostsOf: (cluster) => this.#hostMatcher.hostsOf(cluster),
-        outsiders: () => this.#hostMatcher.outsiders(),
-        ownAddresses,
-        hostsInHands: () => hostsOutOfService(state()),
+        createReadingStore: (cluster) => createReadingStore(this.#deps.store, cluster),
+        listClusterHosts: (cluster) => this.#hostMatcher.listClusterHosts(cluster),
+        externalHosts: () => this.#hostMatcher.externalHosts(),
+        ownAddresses: listLocalAddresses,
+        hostsOutOfService: () => hostsOutOfService(state()),
         powerFailure: (cluster) => powerPlanActiveMessage(state(), cluster),
         actions: this.#clients.actions,
-        holdsGuests: (cluster, node) =>
-          holdsOn(state(), 'missed-start', { node, host: this.hostOf(cluster, node) }, clock.now()).length > 0,
-        clues: (cluster) => ({
+        isGuestStartBlocked: (cluster, node) =>
+          listActiveHolds(state(), 'missed-start', { node, host: this.findHostName(cluster, node) }, clock.now())
+            .length > 0,
+        evidence: (cluster) => ({
           ...this.#journalFindings.of(cluster),
-          ownsNoout: settingOwnersOf(state(), cluster, 'noout').some(({ undoes }) => undoes),
-          serversThatMayBeOff: this.#backupServers.thatMayBeOff(),
+          ownsNoout: listSettingOwners(state(), cluster, 'noout').some(({ mustUndo }) => mustUndo),
+          intermittentBackupServers: this.#backupServers.listIntermittentServers(),
           ignoresJournals: this.#clusters.some(
             ({ settings, features }) => settings.cluster === cluster && !features.includes('journals'),
           ),
           journalErrors: this.#reboots?.journalErrors(cluster),
-          ownOutageAt: (node, wallMs) => this.#ownOutages(this.hostOf(cluster, node) ?? node, wallMs),
+          explainWatchdogOutage: (node, wallMs) =>
+            this.#findWatchdogOutage(this.findHostName(cluster, node) ?? node, wallMs),
         }),
         cleanStops: (cluster) => this.#journalFindings.cleanStops(cluster),
       },
@@ -201,39 +203,39 @@ export class ClusterService {
 
   #monitoredClusters() {
     return this.#clusters.flatMap(({ settings, features }) => {
-      const watch = this.#clients.watchOf(settings.cluster)
+      const watch = this.#clients.getWatch(settings.cluster)
       if (watch === undefined) return []
-      const leads = this.#parts.gate?.refusal() === undefined
-      return [{ watch, pollMs: settings.pollMs, startMissed: leads && features.includes('start-missed') }]
+      const isLeader = this.#deps.gate?.refusal() === undefined
+      return [{ watch, pollMs: settings.pollMs, startMissed: isLeader && features.includes('start-missed') }]
     })
   }
 
   #createRebootWatch(): RebootWatch {
-    const { clock, tails, log } = this.#parts
+    const { clock, tails, log } = this.#deps
     return new RebootWatch({
       clock,
       tails,
       log,
       clusters: this.#clusters.flatMap(({ settings, features }) => {
-        const watch = this.#clients.watchOf(settings.cluster)
+        const watch = this.#clients.getWatch(settings.cluster)
         if (watch === undefined) return []
-        const hostOf = (node: string) => this.hostOf(settings.cluster, node)
-        return [{ watch, journals: features.includes('journals'), hostOf }]
+        const findHostName = (node: string) => this.findHostName(settings.cluster, node)
+        return [{ watch, journals: features.includes('journals'), findHostName }]
       }),
-      reporting: this.#rebootCallbacks(),
-      newLines: (key, lines) => {
+      rebootCallbacks: this.#rebootCallbacks(),
+      onNewLines: (key, lines) => {
         this.#reportNodePackageEvents(key, lines)
-        this.#monitor?.followJournal(key.cluster, key.node, lines)
-        this.#guests.monitorOf(key.cluster)?.processJournalLines(key.node, lines)
+        this.#monitor?.processJournalLines(key.cluster, key.node, lines)
+        this.#guests.getMonitor(key.cluster)?.processJournalLines(key.node, lines)
       },
-      recentLines: ({ cluster, node }, lines) => this.#monitor?.followJournal(cluster, node, lines),
+      onRecentLines: ({ cluster, node }, lines) => this.#monitor?.processJournalLines(cluster, node, lines),
       history: (window) => this.#eventsInWindow(window),
     })
   }
 
   #reportNodePackageEvents({ cluster, node }: NodeKey, lines: readonly string[]): void {
-    for (const report of nodeReports(node, lines)) {
-      this.#parts.feed({ kind: 'noted', ...report, host: this.hostOf(cluster, node) ?? node })
+    for (const report of parseNodeReports(node, lines)) {
+      this.#deps.dispatch({ kind: 'noted', ...report, host: this.findHostName(cluster, node) ?? node })
     }
   }
 
@@ -242,7 +244,7 @@ export class ClusterService {
       rebooted: ({ cluster, node, host, verdict, severity, atMs }) => {
         this.#journalFindings.rebooted({ cluster, node }, verdict, atMs)
         const sentence = `${verdict.sentence} (${verdict.confidence})`
-        this.#parts.feed({
+        this.#deps.dispatch({
           kind: 'noted',
           code: 'node-rebooted',
           sentence,
@@ -250,23 +252,23 @@ export class ClusterService {
           host,
         })
       },
-      remembered: ({ cluster, node, verdict, atMs }) =>
+      onLastRebootLoaded: ({ cluster, node, verdict, atMs }) =>
         this.#journalFindings.rebooted({ cluster, node }, verdict, atMs),
-      fence: ({ cluster, node }, _host, holds, sentence) =>
-        this.#journalFindings.fence({ cluster, node }, holds, sentence),
-      cleanStop: ({ cluster, node }, _host, kind, at, isGuess) =>
+      fence: ({ cluster, node }, _host, isFenced, sentence) =>
+        this.#journalFindings.fence({ cluster, node }, isFenced, sentence),
+      onCleanShutdown: ({ cluster, node }, _host, kind, at, isGuess) =>
         this.#journalFindings.stopped({ cluster, node }, isGuess === true ? { kind, at, isGuess } : { kind, at }),
-      stopOver: ({ cluster, node }) => this.#journalFindings.stopOver({ cluster, node }),
+      onShutdownEnded: ({ cluster, node }) => this.#journalFindings.onShutdownEnded({ cluster, node }),
     }
   }
 
   /** Returns the name of the configured host that corresponds to a node. */
-  hostOf(cluster: string, node: string): string | undefined {
-    return this.#hostMatcher.hostOf(cluster, node, this.#clients.watchOf(cluster)?.views())
+  findHostName(cluster: string, node: string): string | undefined {
+    return this.#hostMatcher.findHostName(cluster, node, this.#clients.getWatch(cluster)?.views())
   }
 
   #eventsInWindow(window: RebootWindow): readonly Event[] {
-    return this.#parts.eventsSince(window.fromMs).filter(({ at }) => at.wallMs <= window.untilMs)
+    return this.#deps.eventsSince(window.fromMs).filter(({ at }) => at.wallMs <= window.untilMs)
   }
 }
 
@@ -274,7 +276,7 @@ function hostsOutOfService(state: State): readonly string[] {
   return state.policy.hosts.filter((host) => isManagedElsewhere(state, host)).map(({ name }) => name)
 }
 
-type Fence = NonNullable<ExternalFacts['fences']>[string]
+type Fence = NonNullable<ExternalFacts['imminentFences']>[string]
 type Reboot = NonNullable<ExternalFacts['reboots']>[string]
 
 /**
@@ -291,22 +293,22 @@ class NodeJournalFindings {
     this.#clock = clock
   }
 
-  fence({ cluster, node }: NodeKey, holds: boolean, sentence: string): void {
-    const { [node]: _over, ...others } = this.#fences.get(cluster) ?? {}
-    this.#fences.set(cluster, holds ? { ...others, [node]: { at: this.#clock.now(), sentence } } : others)
+  fence({ cluster, node }: NodeKey, isFenced: boolean, sentence: string): void {
+    const { [node]: _removed, ...others } = this.#fences.get(cluster) ?? {}
+    this.#fences.set(cluster, isFenced ? { ...others, [node]: { at: this.#clock.now(), sentence } } : others)
   }
 
   rebooted({ cluster, node }: NodeKey, verdict: RebootVerdict, atMs: number): void {
     const now = this.#clock.now()
     const agoMs = Math.max(0, now.wallMs - atMs)
-    const at: At = { wallMs: atMs, bootId: now.bootId, monoMs: now.monoMs - agoMs }
+    const at: Instant = { wallMs: atMs, bootId: now.bootId, monoMs: now.monoMs - agoMs }
     this.#reboots.set(cluster, { ...this.#reboots.get(cluster), [node]: { at, verdict } })
     // The node has booted, so any shutdown that it announced is over.
-    this.stopOver({ cluster, node })
+    this.onShutdownEnded({ cluster, node })
   }
 
-  stopOver({ cluster, node }: NodeKey): void {
-    const { [node]: _over, ...others } = this.#cleanStopsByCluster.get(cluster) ?? {}
+  onShutdownEnded({ cluster, node }: NodeKey): void {
+    const { [node]: _removed, ...others } = this.#cleanStopsByCluster.get(cluster) ?? {}
     this.#cleanStopsByCluster.set(cluster, others)
   }
 
@@ -315,7 +317,7 @@ class NodeJournalFindings {
   }
 
   of(cluster: string): Omit<ExternalFacts, 'nodesExpectedDown' | 'powerFailure'> {
-    return { fences: this.#fences.get(cluster) ?? {}, reboots: this.#reboots.get(cluster) ?? {} }
+    return { imminentFences: this.#fences.get(cluster) ?? {}, reboots: this.#reboots.get(cluster) ?? {} }
   }
 
   cleanStops(cluster: string): Readonly<Record<string, CleanStop>> {

@@ -1,22 +1,22 @@
-import { FAILOVER_READINGS, failoverFactsOf } from '../../core/checks/cluster/failover-readings.ts'
-import { clusterContext } from '../../core/checks/frame/context.ts'
+import { buildFailoverFacts, FAILOVER_READINGS } from '../../core/checks/cluster/failover-readings.ts'
+import { createClusterContext } from '../../core/checks/frame/context.ts'
 import { type Reading, type ReadingRecord, readingKey, runReading } from '../../core/checks/frame/reading.ts'
-import { isManagedByHa } from '../../core/cluster/guest-duty.ts'
+import { isManagedByHa } from '../../core/cluster/guest-state.ts'
 import type { ClusterModel, GuestModel } from '../../core/cluster/model-types.ts'
-import { row } from '../../core/loose.ts'
+import { asRow } from '../../core/lenient-parse.ts'
 import { predictAllFailovers } from '../../core/placement/failover.ts'
+import type { FailoverFacts } from '../../core/placement/failover-context.ts'
 import { readGuestNeeds } from '../../core/placement/guest-needs.ts'
-import type { FailoverFacts } from '../../core/placement/site.ts'
 import type { CheckSource } from '../../ports/check-source.ts'
 
 type Readings = ReadonlyMap<string, ReadingRecord>
 
 /** The maximum number of guest configurations to refresh per request. The remaining ones are at most an hour old. */
-const MAX_REREAD_GUESTS = 50
+const MAX_REFRESHED_GUESTS = 50
 const TIMEOUT_MS = 20_000
 
-export function polledFailoverFacts(model: ClusterModel, readings: Readings | undefined): FailoverFacts {
-  return failoverFactsOf(clusterContext(model, { readings }))
+export function buildPolledFailoverFacts(model: ClusterModel, readings: Readings | undefined): FailoverFacts {
+  return buildFailoverFacts(createClusterContext(model, { readings }))
 }
 
 /**
@@ -26,29 +26,35 @@ export function polledFailoverFacts(model: ClusterModel, readings: Readings | un
 export async function readFailoverFacts(
   source: CheckSource | undefined,
   polledModel: ClusterModel,
-  { polled, node }: { readonly polled?: Readings; readonly node?: string },
+  { polledReadings, node }: { readonly polledReadings?: Readings; readonly node?: string },
 ): Promise<FailoverFacts> {
-  const before = polledFailoverFacts(polledModel, polled)
-  if (source === undefined || !polledModel.trusted) return before
+  const polledFacts = buildPolledFailoverFacts(polledModel, polledReadings)
+  if (source === undefined || !polledModel.trusted) return polledFacts
   const signal = AbortSignal.timeout(TIMEOUT_MS)
-  const model = await withCurrentNeeds(source, before, node, signal)
-  const readings = new Map(polled)
-  const online = model.nodes.filter((each) => each.online === true).map(({ name }) => name)
+  const model = await refreshStartRequirements(source, polledFacts, node, signal)
+  const readings = new Map(polledReadings)
+  const onlineNodes = model.nodes.filter((nodeModel) => nodeModel.online === true).map(({ name }) => name)
   for (const reading of FAILOVER_READINGS) {
-    for (const target of reading.per === 'node' ? online : ['']) {
+    for (const target of reading.scope === 'node' ? onlineNodes : ['']) {
       const key = readingKey(reading, target)
       // A slow request may tie up one of pvedaemon's few workers, so it is skipped if the poller has already attempted
       // it.
-      const { last, error } = polled?.get(key) ?? {}
+      const { last, error } = polledReadings?.get(key) ?? {}
       if (reading.isSlow === true && (error !== undefined || typeof last?.value === 'object')) continue
-      const outcome = await read(source, reading, model, target, signal)
+      const outcome = await fetchReading(source, reading, model, target, signal)
       if (outcome.ok) readings.set(key, { last: { value: outcome.value, at: model.at } })
     }
   }
-  return polledFailoverFacts(model, readings)
+  return buildPolledFailoverFacts(model, readings)
 }
 
-async function read(source: CheckSource, reading: Reading, model: ClusterModel, node: string, signal: AbortSignal) {
+async function fetchReading(
+  source: CheckSource,
+  reading: Reading,
+  model: ClusterModel,
+  node: string,
+  signal: AbortSignal,
+) {
   const options = { section: reading.name, isSlow: reading.isSlow, signal, ...(node !== '' && { node }) }
   const steps = runReading(reading, { node, now: model.at, clusters: [model] })
   let step = steps.next()
@@ -57,22 +63,27 @@ async function read(source: CheckSource, reading: Reading, model: ClusterModel, 
 }
 
 /** Reads the configurations of HA guests, beginning with those that seem to have a problem. */
-async function withCurrentNeeds(
+async function refreshStartRequirements(
   source: CheckSource,
   facts: FailoverFacts,
-  only: string | undefined,
+  nodeFilter: string | undefined,
   signal: AbortSignal,
 ) {
   const { model } = facts
-  const troubled = predictAllFailovers(facts).flatMap(({ guest, outcome }) => (outcome === 'restarts' ? [] : guest))
-  const candidates = new Set([...troubled, ...model.guests.filter((guest) => guest.running && isManagedByHa(guest))])
-  const current = new Map<GuestModel, GuestModel>()
-  for (const guest of [...candidates].filter(({ node }) => node === (only ?? node)).slice(0, MAX_REREAD_GUESTS)) {
+  const guestsAtRisk = predictAllFailovers(facts).flatMap(({ guest, outcome }) => (outcome === 'restarts' ? [] : guest))
+  const candidates = new Set([
+    ...guestsAtRisk,
+    ...model.guests.filter((guest) => guest.running && isManagedByHa(guest)),
+  ])
+  const refreshedGuests = new Map<GuestModel, GuestModel>()
+  for (const guest of [...candidates]
+    .filter(({ node }) => node === (nodeFilter ?? node))
+    .slice(0, MAX_REFRESHED_GUESTS)) {
     const { node, type, vmid } = guest
     const request = { path: `/nodes/{node}/${type}/{vmid}/config`, params: { node, vmid } }
     const response = await source.get(request, { section: 'guests', node, signal })
-    const config = response.ok ? row(response.value) : undefined
-    if (config !== undefined) current.set(guest, { ...guest, startNeeds: readGuestNeeds(config) })
+    const config = response.ok ? asRow(response.value) : undefined
+    if (config !== undefined) refreshedGuests.set(guest, { ...guest, startNeeds: readGuestNeeds(config) })
   }
-  return { ...model, guests: model.guests.map((guest) => current.get(guest) ?? guest) }
+  return { ...model, guests: model.guests.map((guest) => refreshedGuests.get(guest) ?? guest) }
 }

@@ -1,25 +1,25 @@
 import type { Configuration } from '../../config/configuration.ts'
-import type { HoldTarget } from '../../core/actions/holds-rules.ts'
+import type { HoldTarget } from '../../core/actions/hold-rules.ts'
 import { DEFAULT_POLL_MS } from '../../core/cluster/freshness.ts'
 import { buildClusterModel } from '../../core/cluster/model.ts'
 import type { GuestModel } from '../../core/cluster/model-types.ts'
-import { siteHold } from '../../core/guests/recover.ts'
+import { findGlobalHold } from '../../core/guests/recover.ts'
 import { isPossiblyBeingPatched } from '../../core/patching/inventory.ts'
 import { icmp } from '../../drivers/probes/icmp.ts'
 import { GuestCommands } from '../../engine/guests/commands.ts'
 import { GuestMonitor } from '../../engine/guests/monitor.ts'
 import { GuestOrderService } from '../../engine/guests/orders.ts'
-import { GuestProbes, hostOfGuest } from '../../engine/guests/probes.ts'
+import { findHostForGuest, GuestProbes } from '../../engine/guests/probes.ts'
 import type { ClusterWatch } from '../../ports/cluster.ts'
-import { ownAddresses } from '../configuration/surroundings.ts'
-import type { ClusterServiceParts } from './parts.ts'
+import { listLocalAddresses } from '../configuration/machine-facts.ts'
+import type { ClusterServiceDeps } from './deps.ts'
 
-type GuestServiceParts = Pick<
-  ClusterServiceParts,
-  'clock' | 'write' | 'feed' | 'state' | 'log' | 'gate' | 'patchRuns' | 'clients'
+type GuestServiceDeps = Pick<
+  ClusterServiceDeps,
+  'clock' | 'write' | 'dispatch' | 'state' | 'log' | 'gate' | 'patchRuns' | 'clients'
 > & {
   readonly configuration: () => Configuration
-  readonly hostOf: (cluster: string, node: string) => string | undefined
+  readonly findHostName: (cluster: string, node: string) => string | undefined
 }
 
 type RunningMonitor = { readonly monitor: GuestMonitor; readonly stop: () => Promise<void> }
@@ -30,23 +30,28 @@ type RunningMonitor = { readonly monitor: GuestMonitor; readonly stop: () => Pro
 export class GuestService {
   readonly commands = new GuestCommands(() => this.#monitors())
   readonly orders: GuestOrderService
-  readonly #parts: GuestServiceParts
+  readonly #deps: GuestServiceDeps
   readonly #runningMonitors = new Map<ClusterWatch, RunningMonitor>()
   readonly #probes: GuestProbes
 
-  constructor(parts: GuestServiceParts) {
-    this.#parts = parts
+  constructor(deps: GuestServiceDeps) {
+    this.#deps = deps
     this.orders = new GuestOrderService({
-      ...parts,
+      ...deps,
       watches: () => [...this.#runningMonitors.keys()],
-      perform: (action) => parts.clients.actions.perform(action),
-      targetOf: (guest, model) => ({
+      perform: (action) => deps.clients.actions.perform(action),
+      toHoldTarget: (guest, model) => ({
         node: guest.node,
-        host: parts.hostOf(model.cluster, guest.node),
-        patching: isPossiblyBeingPatched(parts.patchRuns(), guest, model),
+        host: deps.findHostName(model.cluster, guest.node),
+        patching: isPossiblyBeingPatched(deps.patchRuns(), guest, model),
       }),
     })
-    this.#probes = new GuestProbes({ icmp, ownAddresses, state: parts.state, hosts: () => parts.configuration().hosts })
+    this.#probes = new GuestProbes({
+      icmp,
+      ownAddresses: listLocalAddresses,
+      state: deps.state,
+      hosts: () => deps.configuration().hosts,
+    })
   }
 
   async use(watches: readonly ClusterWatch[]): Promise<void> {
@@ -56,9 +61,9 @@ export class GuestService {
       this.#runningMonitors.delete(watch)
     }
     for (const watch of watches) if (!this.#runningMonitors.has(watch)) this.#start(watch)
-    for (const { name, subject, raised } of Object.values(this.#parts.state().alerts)) {
-      if (name !== 'ProxmoxGuestHung' || !raised?.holds || this.monitorOf(subject.split('/')[0] ?? '')) continue
-      this.#parts.feed({
+    for (const { name, subject, raised } of Object.values(this.#deps.state().alerts)) {
+      if (name !== 'ProxmoxGuestHung' || !raised?.holds || this.getMonitor(subject.split('/')[0] ?? '')) continue
+      this.#deps.dispatch({
         kind: 'observed',
         name,
         subject,
@@ -68,12 +73,12 @@ export class GuestService {
     }
   }
 
-  roleChanged(): void {
-    for (const monitor of this.#monitors()) monitor.roleChanged()
+  handleRoleChange(): void {
+    for (const monitor of this.#monitors()) monitor.handleRoleChange()
   }
 
-  monitorOf(cluster: string): GuestMonitor | undefined {
-    return this.#monitors().find(({ parts }) => parts.watch.cluster === cluster)
+  getMonitor(cluster: string): GuestMonitor | undefined {
+    return this.#monitors().find(({ parts: deps }) => deps.watch.cluster === cluster)
   }
 
   async stop(): Promise<void> {
@@ -86,42 +91,45 @@ export class GuestService {
   }
 
   #start(watch: ClusterWatch): void {
-    const { clock, state, configuration, hostOf, patchRuns, clients } = this.#parts
+    const { clock, state, configuration, findHostName, patchRuns, clients } = this.#deps
     const { cluster, pollMs = DEFAULT_POLL_MS } = watch
-    const stopping = new AbortController()
-    const { signal } = stopping
+    const stopController = new AbortController()
+    const { signal } = stopController
     const vms = watch.vms?.(signal)
     if (vms === undefined) return
     const model = () => buildClusterModel(watch.views(), clock.now(), pollMs)
-    const targetOf = (guest: GuestModel): HoldTarget => ({
+    const toHoldTarget = (guest: GuestModel): HoldTarget => ({
       node: guest.node,
-      host: hostOf(cluster, guest.node),
-      guestHost: hostOfGuest(configuration().hosts, guest, monitor.tracks.of(guest.id).record.run.answeredAt ?? [])
-        ?.name,
+      host: findHostName(cluster, guest.node),
+      guestHost: findHostForGuest(
+        configuration().hosts,
+        guest,
+        monitor.guestStates.of(guest.id).record.run.answeredAt ?? [],
+      )?.name,
       patching: isPossiblyBeingPatched(patchRuns(), guest, model()),
     })
     const monitor: GuestMonitor = new GuestMonitor({
-      ...this.#parts,
-      journal: this.#parts,
+      ...this.#deps,
+      journal: this.#deps,
       watch,
       vms,
       signal,
-      ownAddresses,
+      ownAddresses: listLocalAddresses,
       intervalMs: 2 * pollMs,
       model,
       alerts: () => state().alerts,
-      recovery: () => configuration().proxmox.find((each) => each.cluster === cluster && each.recover)?.recovery,
-      probe: (guest, known) => this.#probes.probe(guest, known, signal),
-      siteHold: (guest) => siteHold(state(), targetOf(guest), clock.now()),
+      recovery: () => configuration().proxmox.find((entry) => entry.cluster === cluster && entry.recover)?.recovery,
+      probe: (guest, knownAddresses) => this.#probes.probe(guest, knownAddresses, signal),
+      findGlobalHold: (guest) => findGlobalHold(state(), toHoldTarget(guest), clock.now()),
       act(purpose, guest, change) {
         const work = { ...change, node: guest.node, vmid: guest.vmid }
-        return clients.actions.perform({ purpose, cluster, work, target: targetOf(guest) }, signal)
+        return clients.actions.perform({ purpose, cluster, work, target: toHoldTarget(guest) }, signal)
       },
     })
-    const ended = monitor.run()
+    const runPromise = monitor.run()
     const stop = () => {
-      stopping.abort()
-      return ended
+      stopController.abort()
+      return runPromise
     }
     this.#runningMonitors.set(watch, { monitor, stop })
   }

@@ -1,6 +1,6 @@
 import { expect, it, vi } from 'vitest'
 import { withNodeNameLookup } from '../../clients/ssh/node-shell.ts'
-import { sharedNodeFindings } from '../../config/schema/hosts.ts'
+import { findDuplicateNodes } from '../../config/schema/hosts.ts'
 import { buildClusterViews } from '../../core/cluster/testing/lab.ts'
 import { ManualClock } from '../../engine/testing/manual-clock.ts'
 import type { NodeShell } from '../../ports/node-shell.ts'
@@ -23,7 +23,7 @@ it('hosts are matched by resolved address, which is kept while DNS is down and u
   )
   for (const expected of ['attic', 'attic', undefined]) {
     await matching.resolve()
-    expect(matching.hostOf('home', 'pve2', buildClusterViews())).toBe(expected)
+    expect(matching.findHostName('home', 'pve2', buildClusterViews())).toBe(expected)
     await clock.pass(60_000)
   }
 })
@@ -34,17 +34,17 @@ it('an SSH action for a node goes to its matched host, not to another host with 
     () => site,
     async () => [],
   )
-  const look = vi.fn<NodeShell['look']>()
-  const inner: WritableShell = { cluster: 'home', reaches: (name) => name === 'pve1', look, act: vi.fn() }
-  const shell = withNodeNameLookup(inner, (node) => matching.hostOf('home', node, buildClusterViews()))
+  const inspect = vi.fn<NodeShell['inspect']>()
+  const inner: WritableShell = { cluster: 'home', reaches: (name) => name === 'pve1', inspect, act: vi.fn() }
+  const shell = withNodeNameLookup(inner, (node) => matching.findHostName('home', node, buildClusterViews()))
   expect(['pve1', 'pve3'].map((node) => shell.reaches(node))).toEqual([false, true])
-  void shell.look('pve3')
-  expect(look).toHaveBeenCalledWith('pve1', undefined)
+  void shell.inspect('pve3')
+  expect(inspect).toHaveBeenCalledWith('pve1', undefined)
 })
 
 it('a configuration in which two hosts of a cluster name the same node is rejected', () => {
   const hosts = ['pve1', 'none', 'none', 'PVE1'].map((node, index) => ({ name: `h${index}`, cluster: 'home', node }))
-  expect(sharedNodeFindings([...hosts, { name: 'far', cluster: 'office', node: 'pve1' }])).toMatchObject([
+  expect(findDuplicateNodes([...hosts, { name: 'far', cluster: 'office', node: 'pve1' }])).toMatchObject([
     { path: ['hosts', 3, 'node'] },
   ])
 })

@@ -1,13 +1,13 @@
 import { isIP } from 'node:net'
-import { type Lookup, systemLookup } from '../../clients/netconsole/senders.ts'
+import { type AddressLookup, systemLookup } from '../../clients/netconsole/senders.ts'
 import type { Configuration } from '../../config/configuration.ts'
-import { type ClusterHost, hostsByNode } from '../../core/cluster/matching.ts'
+import { type ClusterHost, matchNodesToHosts } from '../../core/cluster/host-matching.ts'
 import type { ClusterViews } from '../../core/cluster/types.ts'
-import { NO_NODE } from '../../core/state/policy.ts'
-import { type At, elapsedMs } from '../../core/time.ts'
+import { NOT_A_NODE } from '../../core/state/policy.ts'
+import { elapsedMs, type Instant } from '../../core/time.ts'
 import type { Clock } from '../../ports/clock.ts'
 
-const RESOLVE_EVERY_MS = 60_000
+const RESOLVE_INTERVAL_MS = 60_000
 
 type Host = Pick<Configuration['hosts'][number], 'name' | 'address' | 'cluster' | 'node' | 'levels'>
 type HostsAndClusters = { readonly hosts: readonly Host[]; readonly proxmox: readonly { readonly cluster: string }[] }
@@ -16,14 +16,14 @@ type HostsAndClusters = { readonly hosts: readonly Host[]; readonly proxmox: rea
 export class HostNodeMatcher {
   readonly #clock: Pick<Clock, 'now'>
   readonly #getConfiguration: () => HostsAndClusters
-  readonly #lookup: Lookup
+  readonly #lookup: AddressLookup
   readonly #addressesByName = new Map<string, readonly string[]>()
-  #lastResolution: { readonly site: HostsAndClusters; readonly at: At } | undefined
-  #resolving: Promise<void> | undefined
+  #lastResolution: { readonly site: HostsAndClusters; readonly at: Instant } | undefined
+  #pendingResolution: Promise<void> | undefined
 
-  constructor(clock: Pick<Clock, 'now'>, site: () => HostsAndClusters, lookup = systemLookup) {
+  constructor(clock: Pick<Clock, 'now'>, configuration: () => HostsAndClusters, lookup = systemLookup) {
     this.#clock = clock
-    this.#getConfiguration = site
+    this.#getConfiguration = configuration
     this.#lookup = lookup
   }
 
@@ -31,12 +31,12 @@ export class HostNodeMatcher {
    * Returns the hosts of a cluster without waiting for DNS. It uses cached results and refreshes them in the
    * background.
    */
-  hostsOf(cluster: string): readonly ClusterHost[] {
+  listClusterHosts(cluster: string): readonly ClusterHost[] {
     return this.#hostsWithAddresses((host) => host.cluster === cluster)
   }
 
   /** Returns the hosts that can be power-cycled and belong to no cluster under `proxmox`. */
-  outsiders(): readonly ClusterHost[] {
+  externalHosts(): readonly ClusterHost[] {
     return this.#hostsWithAddresses((host) => host.levels.length > 0 && !this.#isInMonitoredCluster(host))
   }
 
@@ -44,29 +44,30 @@ export class HostNodeMatcher {
    * Returns the configured host that corresponds to a node. If the cluster has not reported that node, `node` is
    * treated as a host name, because the power failure plan passes host names in that case.
    */
-  hostOf(cluster: string, node: string, views: ClusterViews | undefined): string | undefined {
+  findHostName(cluster: string, node: string, views: ClusterViews | undefined): string | undefined {
     const ips = new Map<string, string | undefined>()
     for (const { status } of Object.values(views?.views ?? {})) {
       for (const { name, ip } of status?.value.members ?? []) ips.set(name, ip ?? ips.get(name))
     }
     const nodes = [...ips].map(([name, ip]) => ({ name, ip }))
-    const hosts = this.hostsOf(cluster)
-    if (ips.has(node)) return hostsByNode(nodes, hosts).get(node)
-    const named = hosts.find((host) => host.name === node && host.node !== NO_NODE)
-    return hostsByNode([...nodes, { name: node }], hosts).get(node) ?? named?.name
+    const hosts = this.listClusterHosts(cluster)
+    if (ips.has(node)) return matchNodesToHosts(nodes, hosts).get(node)
+    const hostByName = hosts.find((host) => host.name === node && host.node !== NOT_A_NODE)
+    return matchNodesToHosts([...nodes, { name: node }], hosts).get(node) ?? hostByName?.name
   }
 
   /** Resolves the host names unless that was done recently. It never rejects. */
   resolve(): Promise<void> {
-    const [site, at] = [this.#getConfiguration(), this.#clock.now()]
-    const isDue = this.#lastResolution?.site !== site || elapsedMs(this.#lastResolution.at, at) >= RESOLVE_EVERY_MS
-    if (isDue && this.#resolving === undefined) {
-      this.#lastResolution = { site, at }
-      this.#resolving = this.#resolveHostNames(site).finally(() => {
-        this.#resolving = undefined
+    const [configuration, at] = [this.#getConfiguration(), this.#clock.now()]
+    const isDue =
+      this.#lastResolution?.site !== configuration || elapsedMs(this.#lastResolution.at, at) >= RESOLVE_INTERVAL_MS
+    if (isDue && this.#pendingResolution === undefined) {
+      this.#lastResolution = { site: configuration, at }
+      this.#pendingResolution = this.#resolveHostNames(configuration).finally(() => {
+        this.#pendingResolution = undefined
       })
     }
-    return this.#resolving ?? Promise.resolve()
+    return this.#pendingResolution ?? Promise.resolve()
   }
 
   /** Resolves one name at a time, because a lookup blocks one of Node's four threads while the DNS server is down. */
@@ -84,9 +85,9 @@ export class HostNodeMatcher {
     return this.#getConfiguration().proxmox.some(({ cluster }) => cluster === host.cluster)
   }
 
-  #hostsWithAddresses(isWanted: (host: Host) => boolean): readonly ClusterHost[] {
+  #hostsWithAddresses(predicate: (host: Host) => boolean): readonly ClusterHost[] {
     void this.resolve()
-    const hosts = this.#getConfiguration().hosts.filter(isWanted)
+    const hosts = this.#getConfiguration().hosts.filter(predicate)
     return hosts.map(({ name, address, node }) => ({
       name,
       address,

@@ -3,7 +3,7 @@ import type { Configuration } from '../../config/configuration.ts'
 import type { Clock } from '../../ports/clock.ts'
 import type { JournalTails } from '../../ports/journal-tails.ts'
 
-export type NetconsoleServiceParts = {
+export type NetconsoleServiceDeps = {
   readonly clock: Clock
   readonly tails: JournalTails
   readonly log: (level: 'info' | 'warn' | 'error', sentence: string) => void
@@ -14,23 +14,23 @@ export type NetconsoleServiceParts = {
  * watchdog runs without them.
  */
 export class NetconsoleService {
-  readonly #parts: NetconsoleServiceParts
+  readonly #deps: NetconsoleServiceDeps
   #sink: NetconsoleSink | undefined
-  #settings = ''
+  #settingsKey = ''
 
-  constructor(parts: NetconsoleServiceParts) {
-    this.#parts = parts
+  constructor(deps: NetconsoleServiceDeps) {
+    this.#deps = deps
   }
 
   async use({ netconsole, hosts }: Configuration): Promise<void> {
-    const known = hosts.map(({ name, address }) => ({ name, address }))
-    const settings = netconsole === undefined ? '' : JSON.stringify({ ...netconsole, hosts: known })
-    if (settings === this.#settings) return
+    const hostAddresses = hosts.map(({ name, address }) => ({ name, address }))
+    const settingsKey = netconsole === undefined ? '' : JSON.stringify({ ...netconsole, hosts: hostAddresses })
+    if (settingsKey === this.#settingsKey) return
     await this.close()
     if (netconsole === undefined) return
-    const { clock, tails, log } = this.#parts
+    const { clock, tails, log } = this.#deps
     const opened = await openNetconsole(
-      { ...netconsole, hosts: known },
+      { ...netconsole, hosts: hostAddresses },
       {
         wallMs: () => clock.now().wallMs,
         onLine: (host, line) => tails.addKernelLine(host, line),
@@ -39,13 +39,13 @@ export class NetconsoleService {
     )
     if (!opened.ok) return log('warn', opened.sentence)
     this.#sink = opened.sink
-    this.#settings = settings
+    this.#settingsKey = settingsKey
   }
 
   async close(): Promise<void> {
     const sink = this.#sink
     this.#sink = undefined
-    this.#settings = ''
+    this.#settingsKey = ''
     await sink?.close()
   }
 }

@@ -1,6 +1,6 @@
 import type { EventCode } from '../../core/codes.ts'
 import type { DisarmRow } from '../../core/state/features/disarm.ts'
-import { disarmKeyOf } from '../../core/state/features/disarm.ts'
+import { disarmKey } from '../../core/state/features/disarm.ts'
 import type { Input, State } from '../../core/state/types.ts'
 import { createDisarmStore, DisarmService } from '../../engine/node-watchdog/disarm-service.ts'
 import type { Actions } from '../../ports/actions.ts'
@@ -10,11 +10,11 @@ import type { ServiceJournal } from '../../ports/journal.ts'
 import type { NodeShell } from '../../ports/node-shell.ts'
 import type { LeaderGate } from '../../ports/pair.ts'
 
-export type NodeWatchdogServiceParts = {
+export type NodeWatchdogServiceDeps = {
   readonly clock: Clock
   readonly write: ServiceJournal['write']
   readonly gate?: LeaderGate
-  readonly feed: (input: Input) => void
+  readonly dispatch: (input: Input) => void
   readonly state: () => State
   readonly watches: () => readonly ClusterWatch[]
   readonly shells: () => readonly NodeShell[]
@@ -31,18 +31,18 @@ const DISARM_EVENT_CODES = {
 /** Disarms and arms the watchdogs of the nodes in the configured clusters, and reports the results. */
 export class NodeWatchdogService {
   readonly disarms: DisarmService
-  readonly #parts: NodeWatchdogServiceParts
+  readonly #deps: NodeWatchdogServiceDeps
 
-  constructor(parts: NodeWatchdogServiceParts) {
-    this.#parts = parts
+  constructor(deps: NodeWatchdogServiceDeps) {
+    this.#deps = deps
     this.disarms = new DisarmService({
-      clock: parts.clock,
-      store: createDisarmStore(parts),
-      watches: parts.watches,
-      shells: parts.shells,
-      actions: parts.actions,
-      state: parts.state,
-      report: (_row, sentence, kind) => parts.feed({ kind: 'noted', code: DISARM_EVENT_CODES[kind], sentence }),
+      clock: deps.clock,
+      store: createDisarmStore(deps),
+      watches: deps.watches,
+      shells: deps.shells,
+      actions: deps.actions,
+      state: deps.state,
+      report: (_row, sentence, kind) => deps.dispatch({ kind: 'noted', code: DISARM_EVENT_CODES[kind], sentence }),
       late: (row, sentence) => this.#reportLeftDisarmed(row, sentence),
     })
   }
@@ -52,15 +52,15 @@ export class NodeWatchdogService {
    * watchdog.
    */
   syncWithLeadership(): void {
-    if (this.#parts.gate?.refusal() === undefined) this.disarms.start()
+    if (this.#deps.gate?.refusal() === undefined) this.disarms.start()
     else void this.disarms.stop()
   }
 
   #reportLeftDisarmed(row: DisarmRow, sentence: string | undefined): void {
-    this.#parts.feed({
+    this.#deps.dispatch({
       kind: 'observed',
       name: 'WatchdogNodeLeftDisarmed',
-      subject: disarmKeyOf(row),
+      subject: disarmKey(row),
       holds: sentence !== undefined,
       sentence: sentence ?? '',
     })

@@ -11,22 +11,22 @@ const TIMEOUT_MS = 5_000
 export type HostAndPort = { readonly host: string; readonly port?: number }
 
 /** Parses an address as people type or paste it: `pve1`, `10.0.0.1:8006`, `fd00::1` or a URL from the browser. */
-export function parseAddress(typed: string): HostAndPort | undefined {
-  const text = typed.trim()
+export function parseAddress(input: string): HostAndPort | undefined {
+  const text = input.trim()
   if (isIP(text) !== 0) return { host: text }
-  const [, bracketed, plain, port] =
+  const [, ipv6Host, bareHost, port] =
     /^(?:https?:\/\/)?(?:\[([^\]]+)\]|([^:/#?]+))(?::(\d{1,5}))?(?:[/#?].*)?$/.exec(text) ?? []
-  const host = bracketed ?? plain ?? ''
+  const host = ipv6Host ?? bareHost ?? ''
   if (!isNetworkAddress(host)) return undefined
   if (port === undefined) return { host }
   return Number(port) >= 1 && Number(port) <= 65_535 ? { host, port: Number(port) } : undefined
 }
 
-export function urlOf({ host, port = PROXMOX_PORT }: HostAndPort): string {
+export function formatProxmoxUrl({ host, port = PROXMOX_PORT }: HostAndPort): string {
   return `https://${host.includes(':') ? `[${host}]` : host}:${port}`
 }
 
-export function hostAndPortOf(url: string): Required<HostAndPort> {
+export function parseHostAndPort(url: string): Required<HostAndPort> {
   const { hostname, port } = new URL(url)
   return { host: hostname.replace(/^\[|\]$/g, ''), port: Number(port || 443) }
 }
@@ -47,27 +47,30 @@ const CONNECTION_ERRORS: Readonly<Record<string, string>> = {
  * signed by `ca`, or by a public authority if `ca` is not given.
  */
 export function fetchCertificate(url: string, ca?: string): Promise<PresentedCertificate> {
-  const { host, port } = hostAndPortOf(url)
+  const { host, port } = parseHostAndPort(url)
   return new Promise((resolve) => {
     const socket = connect({ host, port, ca, servername: isIP(host) ? undefined : host, rejectUnauthorized: false })
-    const end = (result: PresentedCertificate) => {
+    const finish = (result: PresentedCertificate) => {
       socket.destroy()
       resolve(result)
     }
     const fail = (code = 'EPROTO') =>
-      end({ ok: false, sentence: `${url} ${CONNECTION_ERRORS[code] ?? `did not accept a TLS connection (${code})`}.` })
+      finish({
+        ok: false,
+        sentence: `${url} ${CONNECTION_ERRORS[code] ?? `did not accept a TLS connection (${code})`}.`,
+      })
     socket.setTimeout(TIMEOUT_MS, () => fail('ETIMEDOUT'))
     socket.on('error', (error: NodeJS.ErrnoException) => fail(error.code))
     socket.on('secureConnect', () => {
       const certificate = socket.getPeerX509Certificate()
-      return certificate === undefined ? fail() : end({ ok: true, certificate, isTrusted: socket.authorized })
+      return certificate === undefined ? fail() : finish({ ok: true, certificate, isTrusted: socket.authorized })
     })
   })
 }
 
-export function isSameFingerprint(one: string, other: string): boolean {
-  const digits = (text: string) => text.replaceAll(/[:\s]/g, '').toLowerCase()
-  return digits(one) === digits(other)
+export function isSameFingerprint(a: string, b: string): boolean {
+  const normalize = (text: string) => text.replaceAll(/[:\s]/g, '').toLowerCase()
+  return normalize(a) === normalize(b)
 }
 
 /**

@@ -22,34 +22,38 @@ const LAYOUTS = [2, 4].flatMap((indent) => [true, false].map((indentSeq) => ({ i
 const MAX_INLINE_LENGTH = 104
 
 const parse = (text: string): Document => parseDocument(text, { merge: true })
-const dataOf = (document: Document): unknown => document.toJS({ maxAliasCount: -1 })
+const toPlainData = (document: Document): unknown => document.toJS({ maxAliasCount: -1 })
 /** Removes all whitespace from a line, except for its indentation. */
-const squeeze = (line: string) => line.replaceAll(/(?<=\S)\s+/g, '')
+const stripInnerWhitespace = (line: string) => line.replaceAll(/(?<=\S)\s+/g, '')
 
 /** A valid configuration file that is being edited. Comments, other keys and the layout of unchanged lines are kept. */
 export class Draft {
   readonly #original: string
   /** The original file as the YAML library prints it, without any edits. */
-  readonly #untouched: string
+  readonly #baselineText: string
   readonly #layout: ToStringOptions
   #document: Document
-  #printed: { readonly plain: string; readonly text: string } | undefined
+  #renderCache: { readonly plain: string; readonly text: string } | undefined
 
   constructor(text: string) {
     this.#original = text
     this.#document = parse(text)
-    const written = new Set(text.split(/\r?\n/).map(squeeze))
-    const printings = LAYOUTS.map((layout) => {
+    const originalLines = new Set(text.split(/\r?\n/).map(stripInnerWhitespace))
+    const candidates = LAYOUTS.map((layout) => {
       const printed = this.#document.toString(layout)
-      return { layout, printed, kept: printed.split('\n').filter((line) => written.has(squeeze(line))).length }
+      return {
+        layout,
+        printed,
+        kept: printed.split('\n').filter((line) => originalLines.has(stripInnerWhitespace(line))).length,
+      }
     })
-    const best = printings.reduce((one, other) => (other.kept > one.kept ? other : one))
+    const best = candidates.reduce((a, b) => (b.kept > a.kept ? b : a))
     this.#layout = best.layout
-    this.#untouched = best.printed
+    this.#baselineText = best.printed
   }
 
   get(path: Path): unknown {
-    return valueAt(dataOf(this.#document), path)
+    return valueAt(toPlainData(this.#document), path)
   }
 
   /** Returns the entries of a list of maps. A missing list is empty. */
@@ -63,7 +67,7 @@ export class Draft {
     this.#prepareSection(path)
     this.#prepareParents(path)
     this.#expandAliases(path, true)
-    this.#replace(path, this.#nodeOf(value))
+    this.#replace(path, this.#createNode(value))
     this.#wrapLongParents(path)
   }
 
@@ -74,7 +78,7 @@ export class Draft {
     if (!isSeq(list)) return this.set(path, [...(this.get(path) as unknown[]), value])
     this.#expandAliases(path, false)
     if (list.items.length === 0) list.flow = !isRecord(value)
-    list.add(this.#nodeOf(value))
+    list.add(this.#createNode(value))
     this.#wrapLongParents([...path, 0])
   }
 
@@ -101,20 +105,23 @@ export class Draft {
   }
 
   text(): string {
-    const plain = this.#document.toString(this.#layout)
-    if (plain === this.#untouched) return this.#original
-    if (this.#printed?.plain !== plain) this.#printed = { plain, text: this.#withOriginalSpacing(plain) }
-    return this.#printed.text
+    const rendered = this.#document.toString(this.#layout)
+    if (rendered === this.#baselineText) return this.#original
+    if (this.#renderCache?.plain !== rendered)
+      this.#renderCache = { plain: rendered, text: this.#withOriginalSpacing(rendered) }
+    return this.#renderCache.text
   }
 
   /** Restores the original spacing of unedited lines, because the YAML library reformats every line that it prints. */
-  #withOriginalSpacing(plain: string): string {
-    const written = new Map(this.#original.split(/\r?\n/).map((line) => [squeeze(line), line]))
-    const unchanged = new Set(this.#untouched.split('\n'))
-    const tidy = (line: string) => line.replaceAll('[ ', '[').replaceAll(' ]', ']')
-    const lines = plain.split('\n').map((line) => (unchanged.has(line) && written.get(squeeze(line))) || tidy(line))
+  #withOriginalSpacing(rendered: string): string {
+    const originalLines = new Map(this.#original.split(/\r?\n/).map((line) => [stripInnerWhitespace(line), line]))
+    const unchanged = new Set(this.#baselineText.split('\n'))
+    const trimBrackets = (line: string) => line.replaceAll('[ ', '[').replaceAll(' ]', ']')
+    const lines = rendered
+      .split('\n')
+      .map((line) => (unchanged.has(line) && originalLines.get(stripInnerWhitespace(line))) || trimBrackets(line))
     const restored = lines.join(this.#original.includes('\r\n') ? '\r\n' : '\n')
-    return isDeepStrictEqual(dataOf(parse(restored)), dataOf(this.#document)) ? restored : plain
+    return isDeepStrictEqual(toPlainData(parse(restored)), toPlainData(this.#document)) ? restored : rendered
   }
 
   /** Adds a top-level key, preceded by an empty line, if the key does not exist yet. */
@@ -135,11 +142,11 @@ export class Draft {
 
   /** Replaces the node at `path`, and keeps the comments of the old node. */
   #replace(path: Path, node: Node): void {
-    const before = this.#document.getIn(path, true)
-    if (isNode(before)) {
-      const { comment, commentBefore } = before
+    const oldNode = this.#document.getIn(path, true)
+    if (isNode(oldNode)) {
+      const { comment, commentBefore } = oldNode
       // The comments of an empty section stay at the top of the section.
-      const isEmpty = isScalar(before) && before.value === null
+      const isEmpty = isScalar(oldNode) && oldNode.value === null
       Object.assign(node, isEmpty ? { commentBefore: commentBefore ?? comment } : { comment, commentBefore })
       if (isEmpty && commentBefore) node.comment = comment
     }
@@ -153,14 +160,14 @@ export class Draft {
   #expandAliases(path: Path, isReplaced: boolean): void {
     const document = this.#document
     const edited = new Set(path.map((_, index) => document.getIn(path.slice(0, index + 1), true)))
-    const end = document.getIn(path, true)
-    if (isReplaced && isNode(end)) visit(end, { Node: (_, node) => void edited.add(node) })
+    const targetNode = document.getIn(path, true)
+    if (isReplaced && isNode(targetNode)) visit(targetNode, { Node: (_, node) => void edited.add(node) })
     visit(document, {
       Alias: (_, alias) => {
         const source = alias.resolve(document)
         if (source === undefined || !edited.has(source)) return undefined
         const { comment, commentBefore } = alias
-        return Object.assign(this.#nodeOf(source.toJS(document, { maxAliasCount: -1 })), { comment, commentBefore })
+        return Object.assign(this.#createNode(source.toJS(document, { maxAliasCount: -1 })), { comment, commentBefore })
       },
     })
   }
@@ -174,34 +181,37 @@ export class Draft {
     }
   }
 
-  #nodeOf(value: unknown) {
+  #createNode(value: unknown) {
     const node = this.#document.createNode(value, { aliasDuplicateObjects: false })
-    visit(node, (_, each) => {
-      if (isMap(each) || isSeq(each)) each.flow = JSON.stringify(each.toJSON()).length <= MAX_INLINE_LENGTH
+    visit(node, (_, child) => {
+      if (isMap(child) || isSeq(child)) child.flow = JSON.stringify(child.toJSON()).length <= MAX_INLINE_LENGTH
     })
     return node
   }
 }
 
 /** Returns the changed lines prefixed with `+` or `-`. Each group of changes is preceded by one line of context. */
-export function changedLines(before: string, after: string): string[] {
-  const [old = [], now = []] = [before, after].map((text) => (text === '' ? [] : text.trimEnd().split(/\r?\n/)))
-  const lastIndex = new Map(now.map((line, index) => [line, index]))
+export function diffLines(before: string, after: string): string[] {
+  const [oldLines = [], newLines = []] = [before, after].map((text) =>
+    text === '' ? [] : text.trimEnd().split(/\r?\n/),
+  )
+  const lastIndex = new Map(newLines.map((line, index) => [line, index]))
   const lines: string[] = []
-  for (let from = 0, to = 0; from < old.length || to < now.length; ) {
-    if (old[from] === now[to]) {
-      lines.push(`  ${now[to++]}`)
-      from++
-    } else if (from < old.length && (lastIndex.get(old[from] ?? '') ?? -1) < to) lines.push(`- ${old[from++]}`)
-    else lines.push(`+ ${now[to++]}`)
+  for (let oldIndex = 0, newIndex = 0; oldIndex < oldLines.length || newIndex < newLines.length; ) {
+    if (oldLines[oldIndex] === newLines[newIndex]) {
+      lines.push(`  ${newLines[newIndex++]}`)
+      oldIndex++
+    } else if (oldIndex < oldLines.length && (lastIndex.get(oldLines[oldIndex] ?? '') ?? -1) < newIndex)
+      lines.push(`- ${oldLines[oldIndex++]}`)
+    else lines.push(`+ ${newLines[newIndex++]}`)
   }
   const isChange = (line = ' ') => !line.startsWith(' ')
   return lines.filter((line, index) => isChange(line) || (isChange(lines[index + 1]) && line.trim() !== ''))
 }
 
-/** Returns `wanted`, or the first of `wanted-2`, `wanted-3` and so on that is not taken. */
-export function freeName(wanted: string, isTaken: (name: string) => boolean): string {
-  let name = wanted
-  for (let number = 2; isTaken(name); number++) name = `${wanted}-${number}`
+/** Returns `baseName`, or the first of `wanted-2`, `wanted-3` and so on that is not taken. */
+export function findUnusedName(baseName: string, isTaken: (name: string) => boolean): string {
+  let name = baseName
+  for (let number = 2; isTaken(name); number++) name = `${baseName}-${number}`
   return name
 }

@@ -15,15 +15,15 @@ import {
   writeFileSync,
 } from 'node:fs'
 import { basename, dirname, join, resolve } from 'node:path'
-import { DEFAULT_CONFIG_FILES, locateFile, SERVICE_CONFIG_FILE } from '../../config/locate.ts'
+import { DEFAULT_CONFIG_FILES, locateConfigFile, SERVICE_CONFIG_FILE } from '../../config/locate.ts'
 import { readDocument } from '../../config/yaml/document.ts'
 import { failure } from '../../core/result.ts'
 import { runChild } from '../../io/process/run-child.ts'
 import { readConfigurationFile } from '../configuration/read-file.ts'
-import { serviceUser } from '../configuration/service.ts'
-import { freeName } from './draft.ts'
+import { lookUpServiceUser } from '../configuration/systemd-service.ts'
+import { findUnusedName } from './draft.ts'
 
-export const UNIT = 'proxmox-watchdog'
+export const SYSTEMD_UNIT = 'proxmox-watchdog'
 const UNIT_DIRECTORIES = ['/etc/systemd/system', '/usr/lib/systemd/system', '/lib/systemd/system']
 /** A restart may take as long as the unit's stop timeout and start timeout combined. */
 const SYSTEMCTL_TIMEOUT_MS = 400_000
@@ -35,32 +35,32 @@ export type InstallationKind = 'service' | 'container' | 'manual'
 
 /** Runs `systemctl VERB` on the service, and reports whether it succeeded. */
 export async function systemctl(verb: 'enable' | 'restart'): Promise<boolean> {
-  const { end } = await runChild({ command: 'systemctl', args: [verb, UNIT], timeoutMs: SYSTEMCTL_TIMEOUT_MS })
+  const { end } = await runChild({ command: 'systemctl', args: [verb, SYSTEMD_UNIT], timeoutMs: SYSTEMCTL_TIMEOUT_MS })
   return end.kind === 'exited' && end.exitCode === 0
 }
 
 /** Determines which configuration file `setup` edits, and checks that editing it is allowed. */
-export function findInstallation(named: string | undefined, env: NodeJS.ProcessEnv) {
-  const located = locateFile(named, env, existsSync)
+export function findInstallation(explicitFile: string | undefined, env: NodeJS.ProcessEnv) {
+  const located = locateConfigFile(explicitFile, env, existsSync)
   const found = located.how === 'none' ? undefined : resolve(located.file)
   const kind = found === undefined || found === SERVICE_CONFIG_FILE ? detectInstallationKind() : 'manual'
   const file = found ?? (kind === 'manual' ? resolve(DEFAULT_CONFIG_FILES[0]) : SERVICE_CONFIG_FILE)
   if (kind === 'service' && process.geteuid?.() !== 0) {
     return failure('permission', 'Only root can set up the service. Run: sudo proxmox-watchdog setup')
   }
-  const read = existsSync(file) ? readConfigurationFile(file) : undefined
-  if (read?.ok === false) return failure('permission', `Could not read ${file}: ${read.sentence}.`)
-  const installation = new Installation(kind, file, read?.text)
-  const trouble = installation.prepare()
-  return trouble === undefined ? ({ ok: true, installation } as const) : failure('permission', trouble)
+  const readResult = existsSync(file) ? readConfigurationFile(file) : undefined
+  if (readResult?.ok === false) return failure('permission', `Could not read ${file}: ${readResult.sentence}.`)
+  const installation = new Installation(kind, file, readResult?.text)
+  const error = installation.prepare()
+  return error === undefined ? ({ ok: true, installation } as const) : failure('permission', error)
 }
 
 function detectInstallationKind(): InstallationKind {
-  const user = serviceUser()
+  const user = lookUpServiceUser()
   if (user === undefined) return 'manual'
   // Check for the unit file instead of running systemctl. For a non-root user, systemctl requires D-Bus, which a
   // minimal container does not have.
-  const hasUnit = UNIT_DIRECTORIES.some((directory) => existsSync(`${directory}/${UNIT}.service`))
+  const hasUnit = UNIT_DIRECTORIES.some((directory) => existsSync(`${directory}/${SYSTEMD_UNIT}.service`))
   if (hasUnit && existsSync('/run/systemd/system')) return 'service'
   return user.uid === process.geteuid?.() ? 'container' : 'manual'
 }
@@ -77,22 +77,22 @@ export class Installation {
   /** The service user. It is set only if root is running `setup` for the service. */
   readonly owner: Owner | undefined
   readonly secretsDirectory: string
-  readonly #added: string[] = []
+  readonly #addedFiles: string[] = []
   /** The new text of the configuration, once it has been written. */
-  #written: string | undefined
+  #writtenText: string | undefined
 
   constructor(kind: InstallationKind, file: string, original: string | undefined) {
-    const isOfService = file === SERVICE_CONFIG_FILE
-    const user = isOfService && process.geteuid?.() === 0 ? serviceUser() : undefined
+    const isServiceConfig = file === SERVICE_CONFIG_FILE
+    const user = isServiceConfig && process.geteuid?.() === 0 ? lookUpServiceUser() : undefined
     this.kind = kind
     this.file = file
     this.original = original
     this.owner = user && { uid: user.uid, gid: user.gids[0] ?? user.uid }
-    this.secretsDirectory = join(dirname(file), isOfService ? 'secrets' : `${basename(file, '.yaml')}-secrets`)
+    this.secretsDirectory = join(dirname(file), isServiceConfig ? 'secrets' : `${basename(file, '.yaml')}-secrets`)
   }
 
   get isWritten(): boolean {
-    return this.#written !== undefined
+    return this.#writtenText !== undefined
   }
 
   /** Creates the configuration directory. Returns the reason if the directory is not writable. */
@@ -116,12 +116,12 @@ export class Installation {
     const text = `${content.replace(/\n+$/, '')}\n`
     const [, stem = name, extension = ''] = /^(.*)(\.pem)$/.exec(name) ?? []
     this.ensureSecretsDirectory()
-    const pathOf = (file: string) => join(this.secretsDirectory, file)
+    const secretPath = (file: string) => join(this.secretsDirectory, file)
     const files = readdirSync(this.secretsDirectory)
-    const same = files.find((file) => file.startsWith(stem) && readFileSync(pathOf(file), 'utf8') === text)
-    if (same !== undefined) return pathOf(same)
-    const path = pathOf(freeName(stem, (each) => files.includes(each + extension)) + extension)
-    this.#added.push(path)
+    const existingFile = files.find((file) => file.startsWith(stem) && readFileSync(secretPath(file), 'utf8') === text)
+    if (existingFile !== undefined) return secretPath(existingFile)
+    const path = secretPath(findUnusedName(stem, (candidate) => files.includes(candidate + extension)) + extension)
+    this.#addedFiles.push(path)
     writeFileSync(path, text, { flag: 'wx', mode: 0o600, flush: true })
     this.#shareWithService(path, 0o640)
     return path
@@ -129,9 +129,9 @@ export class Installation {
 
   /** Returns a function that removes all files added after this call. */
   checkpoint(): () => void {
-    const { length } = this.#added
+    const { length } = this.#addedFiles
     return () => {
-      for (const path of this.#added.splice(length)) rmSync(path, { force: true })
+      for (const path of this.#addedFiles.splice(length)) rmSync(path, { force: true })
     }
   }
 
@@ -148,58 +148,59 @@ export class Installation {
   }
 
   /** Returns the new files to which a configuration refers. */
-  filesUsedBy(text: string): readonly string[] {
+  listReferencedFiles(text: string): readonly string[] {
     const json = JSON.stringify(readDocument(text, this.file).document?.data ?? null)
-    return this.#added.filter((path) => json.includes(JSON.stringify(path)))
+    return this.#addedFiles.filter((path) => json.includes(JSON.stringify(path)))
   }
 
   /** Reports whether the configuration file has been modified since it was read. */
   hasChanged(): boolean {
-    const read = existsSync(this.file) ? readConfigurationFile(this.file) : undefined
-    return read?.ok === false || read?.text !== this.original
+    const readResult = existsSync(this.file) ? readConfigurationFile(this.file) : undefined
+    return readResult?.ok === false || readResult?.text !== this.original
   }
 
   /** Replaces the configuration. Returns the path of the backup, if there was a file before. */
   commit(text: string): string | undefined {
-    const stamp = new Date().toISOString().replaceAll(/[-:]|\..*/g, '')
-    const backup = this.original === undefined ? undefined : freeName(`${this.file}.before-${stamp}`, existsSync)
-    if (backup !== undefined) this.#writeLikeConfiguration(backup, readFileSync(this.file))
+    const timestamp = new Date().toISOString().replaceAll(/[-:]|\..*/g, '')
+    const backup =
+      this.original === undefined ? undefined : findUnusedName(`${this.file}.before-${timestamp}`, existsSync)
+    if (backup !== undefined) this.#writeWithConfigPermissions(backup, readFileSync(this.file))
     this.#replaceConfiguration(text)
-    this.#written = text
+    this.#writtenText = text
     return backup
   }
 
   /** Restores the configuration from a backup. */
   restore(backup: string): void {
     this.#replaceConfiguration(readFileSync(backup))
-    this.#written = undefined
+    this.#writtenText = undefined
   }
 
   /** Removes the new files to which no configuration refers. */
   discard(): void {
-    const used = this.#written === undefined ? [] : this.filesUsedBy(this.#written)
-    for (const path of this.#added.splice(0)) if (!used.includes(path)) rmSync(path, { force: true })
+    const usedFiles = this.#writtenText === undefined ? [] : this.listReferencedFiles(this.#writtenText)
+    for (const path of this.#addedFiles.splice(0)) if (!usedFiles.includes(path)) rmSync(path, { force: true })
     if (existsSync(this.secretsDirectory) && readdirSync(this.secretsDirectory).length === 0)
       rmdirSync(this.secretsDirectory)
   }
 
   #replaceConfiguration(content: string | Buffer): void {
     const target = existsSync(this.file) ? realpathSync(this.file) : this.file
-    const next = `${target}.${process.pid}.new`
+    const tempFile = `${target}.${process.pid}.new`
     try {
-      this.#writeLikeConfiguration(next, content)
-      renameSync(next, target)
+      this.#writeWithConfigPermissions(tempFile, content)
+      renameSync(tempFile, target)
     } finally {
-      rmSync(next, { force: true })
+      rmSync(tempFile, { force: true })
     }
   }
 
   /** Writes a new file with the owner and mode of the configuration. A new configuration holds no secrets. */
-  #writeLikeConfiguration(path: string, content: string | Buffer): void {
-    const before = statSync(this.file, { throwIfNoEntry: false })
+  #writeWithConfigPermissions(path: string, content: string | Buffer): void {
+    const configStats = statSync(this.file, { throwIfNoEntry: false })
     writeFileSync(path, content, { flag: 'wx', mode: 0o600, flush: true })
-    if (before !== undefined && process.geteuid?.() === 0) chownSync(path, before.uid, before.gid)
-    chmodSync(path, before === undefined ? 0o644 : before.mode & 0o777)
+    if (configStats !== undefined && process.geteuid?.() === 0) chownSync(path, configStats.uid, configStats.gid)
+    chmodSync(path, configStats === undefined ? 0o644 : configStats.mode & 0o777)
   }
 
   /** Makes a file readable by the service and writable only by root. */

@@ -33,13 +33,13 @@ export function readPendingToken({ secretsDirectory }: Installation): PendingTok
   }
 }
 
-export function keepPendingToken(installation: Installation, token: PendingToken): void {
+export function savePendingToken(installation: Installation, token: PendingToken): void {
   installation.ensureSecretsDirectory()
   writeFileSync(join(installation.secretsDirectory, FILE_NAME), JSON.stringify(token), { mode: 0o600, flush: true })
 }
 
 /** Removes the file once the written configuration uses its token. */
-export function forgetPendingToken(installation: Installation, { proxmox }: Configuration): void {
+export function removePendingToken(installation: Installation, { proxmox }: Configuration): void {
   const pending = readPendingToken(installation)
   if (!proxmox.some(({ auth }) => auth.kind === 'token' && auth.id === pending?.id && hasSecret(auth.secret, pending)))
     return

@@ -2,13 +2,13 @@ import type { ApiCaller } from '../../clients/proxmox/admin-session.ts'
 import type { ApiRequest } from '../../clients/proxmox/api/request.ts'
 import { readPermissions } from '../../clients/proxmox/reading/permissions.ts'
 import type { ProxmoxFeature } from '../../core/audit/access/features.ts'
-import { missingPrivilegesFor } from '../../core/audit/access/missing.ts'
+import { findMissingPrivileges } from '../../core/audit/access/privileges.ts'
 import type { Role } from '../../core/audit/access/role-commands.ts'
-import { flag, maybeText, type Row, row, rows, text } from '../../core/loose.ts'
+import { asBoolean, asRow, asRows, asText, maybeText, type Row } from '../../core/lenient-parse.ts'
 import { type CodedFailure, failure, type Result } from '../../core/result.ts'
 
-const COMMENT = 'proxmox-watchdog'
-const OWN_ROLE = /^ProxmoxWatchdog(?:View|Nodes|Guests|Storages|Ha)$/
+const ACCOUNT_COMMENT = 'proxmox-watchdog'
+const WATCHDOG_ROLE_PATTERN = /^ProxmoxWatchdog(?:View|Nodes|Guests|Storages|Ha)$/
 
 /** The users, roles and ACL entries of a cluster, as an administrator sees them. */
 export type AccessState = {
@@ -20,9 +20,9 @@ export type AccessState = {
 export async function readAccessState(admin: ApiCaller): Promise<Result<{ state: AccessState }, CodedFailure>> {
   const lists: (readonly Row[])[] = []
   for (const [path, params] of [['/access/users', { full: true }], ['/access/roles'], ['/access/acl']] as const) {
-    const answer = await admin({ method: 'GET', path, params })
-    if (!answer.ok) return answer
-    lists.push(rows(answer.data) ?? [])
+    const response = await admin({ method: 'GET', path, params })
+    if (!response.ok) return response
+    lists.push(asRows(response.data) ?? [])
   }
   const [users = [], roles = [], acl = []] = lists
   return { ok: true, state: { users, roles, acl } }
@@ -30,7 +30,7 @@ export async function readAccessState(admin: ApiCaller): Promise<Result<{ state:
 
 export function hasToken({ users }: AccessState, id: string): boolean {
   const [user, name] = id.split('!')
-  return rows(users.find(({ userid }) => userid === user)?.tokens)?.some(({ tokenid }) => tokenid === name) === true
+  return asRows(users.find(({ userid }) => userid === user)?.tokens)?.some(({ tokenid }) => tokenid === name) === true
 }
 
 /** Creates a token with separate privileges, and its user if needed. An existing token is deleted only with `replace`. */
@@ -42,26 +42,30 @@ export async function createToken(
 ): Promise<Result<{ secret: string }, CodedFailure>> {
   const [userid = '', tokenid = ''] = id.split('!')
   const path = '/access/users/{userid}/token/{tokenid}'
-  const before: ApiRequest[] = []
+  const setupRequests: ApiRequest[] = []
   if (!state.users.some((user) => user.userid === userid)) {
-    before.push({ method: 'POST', path: '/access/users', params: { userid, comment: COMMENT } })
+    setupRequests.push({ method: 'POST', path: '/access/users', params: { userid, comment: ACCOUNT_COMMENT } })
   }
-  if (replace) before.push({ method: 'DELETE', path, params: { userid, tokenid } })
-  const prepared = await sendAll(admin, before)
+  if (replace) setupRequests.push({ method: 'DELETE', path, params: { userid, tokenid } })
+  const prepared = await sendAllRequests(admin, setupRequests)
   if (!prepared.ok) return prepared
-  const created = await admin({ method: 'POST', path, params: { userid, tokenid, privsep: true, comment: COMMENT } })
+  const created = await admin({
+    method: 'POST',
+    path,
+    params: { userid, tokenid, privsep: true, comment: ACCOUNT_COMMENT },
+  })
   if (!created.ok) return created
-  const secret = maybeText(row(created.data)?.value)
+  const secret = maybeText(asRow(created.data)?.value)
   return secret ? { ok: true, secret } : failure('malformed-answer', `Proxmox returned no secret for the token ${id}.`)
 }
 
-export async function sendAll(
+export async function sendAllRequests(
   admin: ApiCaller,
   requests: readonly ApiRequest[],
 ): Promise<Result<unknown, CodedFailure>> {
   for (const request of requests) {
-    const answer = await admin(request)
-    if (!answer.ok) return answer
+    const response = await admin(request)
+    if (!response.ok) return response
   }
   return { ok: true }
 }
@@ -73,62 +77,65 @@ export type AccessPlan = {
    * The inherited roles of the user or token that `grants` would override. An ACL entry takes precedence over the
    * entries for parent paths and for groups.
    */
-  readonly overridden: readonly string[]
+  readonly overriddenRoles: readonly string[]
   /** The privileges in the watchdog's own roles that no feature needs, and the calls that remove them. */
-  readonly surplus: readonly string[]
+  readonly unneededPrivileges: readonly string[]
   readonly revocations: readonly ApiRequest[]
 }
 
 /** Compares the access of `id`, which is a token or a user, with the roles that it should have. */
-export function planAccess(state: AccessState, id: string, wanted: readonly Role[]): AccessPlan {
+export function planAccess(state: AccessState, id: string, desiredRoles: readonly Role[]): AccessPlan {
   const [user = '', token] = id.split('!')
-  const holders = token === undefined ? [user] : [user, id]
-  const entries = state.acl.filter(({ ugid }) => holders.includes(text(ugid)))
-  const privilegesOf = (name: unknown) => {
+  const principals = token === undefined ? [user] : [user, id]
+  const entries = state.acl.filter(({ ugid }) => principals.includes(asText(ugid)))
+  const getRolePrivileges = (name: unknown) => {
     const role = state.roles.find(({ roleid }) => roleid === name)
-    return role && text(role.privs).split(',').filter(Boolean)
+    return role && asText(role.privs).split(',').filter(Boolean)
   }
-  const aclChange = (path: string, roles: string, holder: string, more: ApiRequest['params']): ApiRequest => {
-    const params = { path, roles, [holder === user ? 'users' : 'tokens']: holder, ...more }
+  const aclChange = (path: string, roles: string, principal: string, extraParams: ApiRequest['params']): ApiRequest => {
+    const params = { path, roles, [principal === user ? 'users' : 'tokens']: principal, ...extraParams }
     return { method: 'PUT', path: '/access/acl', params }
   }
   const grants: ApiRequest[] = []
   const revocations: ApiRequest[] = []
   const surplus = new Set<string>()
   const overridden = new Set<string>()
-  const groups = text(state.users.find(({ userid }) => userid === user)?.groups).split(',')
+  const groups = asText(state.users.find(({ userid }) => userid === user)?.groups).split(',')
 
-  for (const { name: roleid, path, privileges, propagate } of wanted) {
-    const [held, privs] = [privilegesOf(roleid), privileges.join(',')]
+  for (const { name: roleid, path, privileges, propagate } of desiredRoles) {
+    const [currentPrivileges, privs] = [getRolePrivileges(roleid), privileges.join(',')]
     const change = { method: 'PUT', path: '/access/roles/{roleid}' } as const
-    if (held === undefined) grants.push({ method: 'POST', path: '/access/roles', params: { roleid, privs } })
-    else if (privileges.some((each) => !held.includes(each))) {
+    if (currentPrivileges === undefined)
+      grants.push({ method: 'POST', path: '/access/roles', params: { roleid, privs } })
+    else if (privileges.some((priv) => !currentPrivileges.includes(priv))) {
       grants.push({ ...change, params: { roleid, privs, append: true } })
     }
-    const extra = held?.filter((each) => !privileges.includes(each)) ?? []
-    for (const privilege of extra) surplus.add(`${privilege} on ${path}`)
-    if (extra.length > 0) revocations.push({ ...change, params: { roleid, privs } })
+    const extraPrivileges = currentPrivileges?.filter((priv) => !privileges.includes(priv)) ?? []
+    for (const privilege of extraPrivileges) surplus.add(`${privilege} on ${path}`)
+    if (extraPrivileges.length > 0) revocations.push({ ...change, params: { roleid, privs } })
 
-    for (const holder of holders) {
-      const here = entries.filter((entry) => entry.ugid === holder && entry.path === path)
-      if (here.some((entry) => entry.roleid === roleid && (flag(entry.propagate) || !propagate))) continue
-      grants.push(aclChange(path, roleid, holder, { propagate }))
-      if (here.length > 0) continue
+    for (const principal of principals) {
+      const entriesAtPath = entries.filter((entry) => entry.ugid === principal && entry.path === path)
+      if (entriesAtPath.some((entry) => entry.roleid === roleid && (asBoolean(entry.propagate) || !propagate))) continue
+      grants.push(aclChange(path, roleid, principal, { propagate }))
+      if (entriesAtPath.length > 0) continue
       for (const entry of state.acl) {
-        const isOfGroup = entry.type === 'group' && holder === user && groups.includes(text(entry.ugid))
-        const reaches = entry.path === path || (entry.path === '/' && flag(entry.propagate))
-        const isOwn = OWN_ROLE.test(text(entry.roleid))
-        if ((isOfGroup || entry.ugid === holder) && reaches && !isOwn) overridden.add(`${entry.roleid} on ${path}`)
+        const isGroupEntry = entry.type === 'group' && principal === user && groups.includes(asText(entry.ugid))
+        const appliesToPath = entry.path === path || (entry.path === '/' && asBoolean(entry.propagate))
+        const isWatchdogRole = WATCHDOG_ROLE_PATTERN.test(asText(entry.roleid))
+        if ((isGroupEntry || entry.ugid === principal) && appliesToPath && !isWatchdogRole)
+          overridden.add(`${entry.roleid} on ${path}`)
       }
     }
   }
   for (const { path, roleid, ugid } of entries) {
-    if (!OWN_ROLE.test(text(roleid)) || wanted.some(({ name }) => name === roleid)) continue
-    const needed = wanted.flatMap((role) => (role.path === '/' ? role.privileges : []))
-    for (const each of privilegesOf(roleid) ?? []) if (!needed.includes(each)) surplus.add(`${each} on ${path}`)
-    revocations.push(aclChange(text(path), text(roleid), text(ugid), { delete: true }))
+    if (!WATCHDOG_ROLE_PATTERN.test(asText(roleid)) || desiredRoles.some(({ name }) => name === roleid)) continue
+    const rootPrivileges = desiredRoles.flatMap((role) => (role.path === '/' ? role.privileges : []))
+    for (const priv of getRolePrivileges(roleid) ?? [])
+      if (!rootPrivileges.includes(priv)) surplus.add(`${priv} on ${path}`)
+    revocations.push(aclChange(asText(path), asText(roleid), asText(ugid), { delete: true }))
   }
-  return { grants, overridden: [...overridden], surplus: [...surplus], revocations }
+  return { grants, overriddenRoles: [...overridden], unneededPrivileges: [...surplus], revocations }
 }
 
 /** Returns the privileges that the features require and the caller lacks, such as `VM.Migrate on /vms`. */
@@ -137,10 +144,10 @@ export async function readMissingPrivileges(
   features: readonly ProxmoxFeature[],
   major: number,
 ): Promise<Result<{ missing: readonly string[] }, CodedFailure>> {
-  const answer = await call({ method: 'GET', path: '/access/permissions' })
-  if (!answer.ok) return answer
-  const permissions = readPermissions(answer.data) ?? {}
-  const missing = features.flatMap((feature) => missingPrivilegesFor(feature, permissions, major))
+  const response = await call({ method: 'GET', path: '/access/permissions' })
+  if (!response.ok) return response
+  const permissions = readPermissions(response.data) ?? {}
+  const missing = features.flatMap((feature) => findMissingPrivileges(feature, permissions, major))
   return { ok: true, missing: [...new Set(missing.map(({ path, privilege }) => `${privilege} on ${path}`))] }
 }
 
@@ -148,8 +155,8 @@ export async function readMissingPrivileges(
  * Finds a token in pasted text: the bare secret, `USER!NAME=SECRET`, or the table or JSON that `pveum user token add`
  * prints.
  */
-export function parseToken(pasted: string): { readonly id?: string; readonly secret: string } | undefined {
-  const [secret] = /[0-9a-f]{8}(?:-[0-9a-f]{4}){3}-[0-9a-f]{12}/i.exec(pasted) ?? []
-  const [id] = /[\w.-]+@[A-Za-z][\w.-]*![A-Za-z][\w.-]*/.exec(pasted) ?? []
+export function parseToken(input: string): { readonly id?: string; readonly secret: string } | undefined {
+  const [secret] = /[0-9a-f]{8}(?:-[0-9a-f]{4}){3}-[0-9a-f]{12}/i.exec(input) ?? []
+  const [id] = /[\w.-]+@[A-Za-z][\w.-]*![A-Za-z][\w.-]*/.exec(input) ?? []
   return secret === undefined ? undefined : { id, secret }
 }

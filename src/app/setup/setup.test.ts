@@ -1,9 +1,9 @@
 import { describe, expect, test } from 'vitest'
-import { secondFactorMethodsOf } from '../../clients/proxmox/admin-session.ts'
+import { parseSecondFactors } from '../../clients/proxmox/admin-session.ts'
+import { parseArpTable } from './arp-table.ts'
 import { parseAddress } from './certificates.ts'
-import { type ApiCaller, findOwnGuest, surveyCluster } from './cluster-survey.ts'
-import { changedLines, Draft } from './draft.ts'
-import { parseArpTable } from './neighbours.ts'
+import { type ApiCaller, discoverCluster, findOwnGuest } from './cluster-discovery.ts'
+import { Draft, diffLines } from './draft.ts'
 import { parseToken } from './proxmox-access.ts'
 
 describe('editing a configuration', () => {
@@ -19,7 +19,7 @@ hosts:
   test('an edit keeps comments, unknown keys and the spacing of other lines', () => {
     const draft = new Draft(original)
     draft.append(['hosts'], { name: 'pve2', address: '10.0.0.2', probes: ['https'] })
-    expect(changedLines(original, draft.text())).toEqual([
+    expect(diffLines(original, draft.text())).toEqual([
       '    - { name: pve1, address: "10.0.0.1", probes: [icmp] }   # loud',
       '+   - { name: pve2, address: 10.0.0.2, probes: [https] }',
     ])
@@ -122,8 +122,8 @@ test('a token is found in whatever pveum printed', () => {
 test('a security key and used-up recovery keys are not offered as second factors', () => {
   const ticket = (challenge: object) =>
     `PVE:!tfa!${JSON.stringify(challenge).replaceAll(':', '%3A')}:6543ABCD::signature`
-  expect(secondFactorMethodsOf(ticket({ totp: true, recovery: [3] }))).toEqual(['totp', 'recovery'])
-  expect(secondFactorMethodsOf(ticket({ webauthn: { publicKey: {} }, recovery: [] }))).toEqual([])
+  expect(parseSecondFactors(ticket({ totp: true, recovery: [3] }))).toEqual(['totp', 'recovery'])
+  expect(parseSecondFactors(ticket({ webauthn: { publicKey: {} }, recovery: [] }))).toEqual([])
 })
 
 describe('reading a cluster', () => {
@@ -132,7 +132,7 @@ describe('reading a cluster', () => {
     async ({ path, params }) => ({ ok: true, data: answers[`${path} ${params?.vmid}`] ?? answers[path] })
 
   test('the address of a node that has never been online comes from corosync', async () => {
-    const read = await surveyCluster(
+    const read = await discoverCluster(
       answering({
         '/version': { version: '8.4.1', release: '8.4' },
         '/cluster/status': [

@@ -15,19 +15,29 @@ const TIMEOUT_MS = 20_000
  */
 export async function ensureSshKey(
   installation: Installation,
-  configured: string | undefined,
+  configuredKeyFile: string | undefined,
 ): Promise<Result<{ keyFile: string; publicKey: string }>> {
-  const keyFile = configured ?? join(installation.secretsDirectory, 'ssh-key')
+  const keyFile = configuredKeyFile ?? join(installation.secretsDirectory, 'ssh-key')
   const { owner } = installation
-  if (configured === undefined && !existsSync(keyFile)) {
+  if (configuredKeyFile === undefined && !existsSync(keyFile)) {
     installation.ensureSecretsDirectory()
-    const made = await sshKeygen('-q', '-t', 'ed25519', '-N', '', '-C', `proxmox-watchdog@${hostname()}`, '-f', keyFile)
-    if (!made.ok) return made
+    const generated = await sshKeygen(
+      '-q',
+      '-t',
+      'ed25519',
+      '-N',
+      '',
+      '-C',
+      `proxmox-watchdog@${hostname()}`,
+      '-f',
+      keyFile,
+    )
+    if (!generated.ok) return generated
     // ssh refuses a key that its group can read, so the key must belong to the service itself.
     if (owner !== undefined) chownSync(keyFile, owner.uid, owner.gid)
   }
-  const read = await sshKeygen('-y', '-P', '', '-f', keyFile)
-  return read.ok ? { ok: true, keyFile, publicKey: read.output } : read
+  const result = await sshKeygen('-y', '-P', '', '-f', keyFile)
+  return result.ok ? { ok: true, keyFile, publicKey: result.output } : result
 }
 
 async function sshKeygen(...args: readonly string[]): Promise<Result<{ output: string }>> {
@@ -38,6 +48,6 @@ async function sshKeygen(...args: readonly string[]): Promise<Result<{ output: s
 }
 
 /** Logs in to a host exactly as the service will, as the service's user. This also records the host's key. */
-export function trySsh({ owner }: Installation, settings: SshSettings, host: string) {
+export function testSshLogin({ owner }: Installation, settings: SshSettings, host: string) {
   return runScript(settings, host, 'true\n', { timeoutMs: TIMEOUT_MS, user: owner })
 }

@@ -1,10 +1,10 @@
 import { NutConnection } from '../../clients/nut/connection.ts'
 import type { NutOutcome } from '../../clients/nut/protocol.ts'
-import type { NutUnit } from '../../clients/nut/settings.ts'
+import type { NutUpsSettings } from '../../clients/nut/settings.ts'
 
 const TIMEOUT_MS = 5_000
 
-export type ListedUps = {
+export type DiscoveredUps = {
   readonly upsName: string
   readonly description: string
   /** Variables such as `battery.charge`. There are none if the driver of the UPS is not running. */
@@ -12,14 +12,16 @@ export type ListedUps = {
 }
 
 /** Lists the units of a upsd with their current readings. This needs no login. */
-export function listUpsUnits(host: string, port: number): Promise<NutOutcome<readonly ListedUps[]>> {
-  return connected({ name: '', upsName: '', host, port }, async (connection) => {
-    const listed = await connection.list('UPS')
-    if (!listed.ok) return listed
-    const units: ListedUps[] = []
-    for (const [, upsName = '', description = ''] of listed.value) {
-      const read = await connection.list('VAR', upsName)
-      const variables = Object.fromEntries(read.ok ? read.value.map(([, , name, value]) => [name, value]) : [])
+export function listUpsUnits(host: string, port: number): Promise<NutOutcome<readonly DiscoveredUps[]>> {
+  return withNutConnection({ name: '', upsName: '', host, port }, async (connection) => {
+    const upsList = await connection.list('UPS')
+    if (!upsList.ok) return upsList
+    const units: DiscoveredUps[] = []
+    for (const [, upsName = '', description = ''] of upsList.value) {
+      const variableList = await connection.list('VAR', upsName)
+      const variables = Object.fromEntries(
+        variableList.ok ? variableList.value.map(([, , name, value]) => [name, value]) : [],
+      )
       units.push({ upsName, description, variables })
     }
     return { ok: true, value: units }
@@ -27,15 +29,15 @@ export function listUpsUnits(host: string, port: number): Promise<NutOutcome<rea
 }
 
 /** Logs in as a secondary and logs out again, because upsd only checks the password on login. */
-export function tryUpsLogin(unit: NutUnit): Promise<NutOutcome<unknown>> {
-  return connected(unit, async (connection) => {
+export function testUpsLogin(unit: NutUpsSettings): Promise<NutOutcome<unknown>> {
+  return withNutConnection(unit, async (connection) => {
     const login = await connection.ask('LOGIN', unit.upsName)
     if (login.ok) await connection.ask('LOGOUT')
     return login
   })
 }
 
-async function connected<T>(unit: NutUnit, use: (connection: NutConnection) => Promise<NutOutcome<T>>) {
+async function withNutConnection<T>(unit: NutUpsSettings, use: (connection: NutConnection) => Promise<NutOutcome<T>>) {
   const opened = await NutConnection.open(unit, TIMEOUT_MS)
   return opened.ok ? use(opened.value).finally(() => opened.value.close()) : opened
 }

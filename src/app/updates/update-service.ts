@@ -1,14 +1,14 @@
 import type { Configuration } from '../../config/configuration.ts'
 import type { Incident } from '../../core/alert-catalog/types.ts'
-import { labelsForMatching, matches, parseMatcher } from '../../core/alerts/routing/matchers.ts'
-import { UpdateLoop, type UpdateLoopParts } from '../../engine/updates/update-loop.ts'
+import { getMatchLabels, matches, parseMatcher } from '../../core/alerts/routing/matchers.ts'
+import { UpdateLoop, type UpdateLoopDeps } from '../../engine/updates/update-loop.ts'
 import { localTimeZone, minuteOfWeek } from '../alerting/local-time.ts'
-import { ownAddresses } from '../configuration/surroundings.ts'
+import { listLocalAddresses } from '../configuration/machine-facts.ts'
 import { forecastInChildProcess } from './forecast-in-child.ts'
 
-export type UpdateServiceParts = Pick<
-  UpdateLoopParts,
-  'clock' | 'gate' | 'state' | 'feed' | 'order' | 'watches' | 'updaters' | 'hostOf' | 'isPatching'
+export type UpdateServiceDeps = Pick<
+  UpdateLoopDeps,
+  'clock' | 'gate' | 'state' | 'dispatch' | 'order' | 'watches' | 'updaters' | 'findHostName' | 'isPatching'
 > & {
   /** Returns the current configuration. */
   readonly configuration: () => Configuration
@@ -16,15 +16,15 @@ export type UpdateServiceParts = Pick<
 }
 
 /** Creates the rolling update loop, and connects it to the firing alerts and the local time. */
-export function createUpdateService({ configuration, firing, ...parts }: UpdateServiceParts): UpdateLoop {
+export function createUpdateService({ configuration, firing, ...deps }: UpdateServiceDeps): UpdateLoop {
   return new UpdateLoop({
     forecast: forecastInChildProcess,
-    ...parts,
-    ownAddresses,
+    ...deps,
+    ownAddresses: listLocalAddresses,
     blockingAlerts: () => blockingAlerts(configuration().updates?.blockingAlerts ?? [], firing()),
     minuteOfWeek() {
       const { windows = [], timeZone } = configuration().updates ?? {}
-      return minuteOfWeek(parts.clock.now().wallMs, windows.length === 0 ? undefined : (timeZone ?? localTimeZone()))
+      return minuteOfWeek(deps.clock.now().wallMs, windows.length === 0 ? undefined : (timeZone ?? localTimeZone()))
     },
   })
 }
@@ -39,7 +39,7 @@ export function blockingAlerts(
   const matchers = patterns.map(parseMatcher).flatMap((parsed) => (parsed.ok ? [parsed.matcher] : []))
   const names = firing
     .filter(
-      (alert) => alert.muted?.by !== 'silence' && matchers.some((each) => matches(each, labelsForMatching(alert))),
+      (alert) => alert.muted?.by !== 'silence' && matchers.some((matcher) => matches(matcher, getMatchLabels(alert))),
     )
     .map(({ labels }) => labels.alertname ?? 'an unnamed alert')
   return [...new Set(names)]

@@ -1,26 +1,26 @@
 import type { UpsConfiguration } from '../../config/ups.ts'
-import type { Permissions } from '../../core/audit/access/missing.ts'
+import type { Permissions } from '../../core/audit/access/privileges.ts'
 import { buildClusterModel } from '../../core/cluster/model.ts'
 import type { Section } from '../../core/cluster/types.ts'
 import { activePowerOutage } from '../../core/queries/supply.ts'
-import type { PowerPlanCluster } from '../../core/state/features/ups-site.ts'
+import type { PowerPlanCluster } from '../../core/state/features/ups-observation.ts'
 import type { Input, State } from '../../core/state/types.ts'
-import { type At, elapsedMs } from '../../core/time.ts'
-import { powerPlanClusterOf } from '../../core/ups/site.ts'
-import { rehearse } from '../../engine/ups/rehearsal.ts'
+import { elapsedMs, type Instant } from '../../core/time.ts'
+import { toPowerPlanCluster } from '../../core/ups/site.ts'
+import { checkPowerFailurePlan } from '../../engine/ups/plan-check.ts'
 import type { Clock } from '../../ports/clock.ts'
 import type { ClusterWatch } from '../../ports/cluster.ts'
 import type { NodeShell } from '../../ports/node-shell.ts'
 import type { UpsControl, UpsWatch } from '../../ports/ups.ts'
 
-export type UpsServiceParts = {
+export type UpsServiceDeps = {
   readonly clock: Clock
-  readonly feed: (input: Input) => void
+  readonly dispatch: (input: Input) => void
   readonly state: () => State
   readonly watches: () => readonly ClusterWatch[]
   readonly shells: () => readonly NodeShell[]
   /** Returns the name of the configured host that corresponds to a node. */
-  readonly hostOf: (cluster: string, node: string) => string | undefined
+  readonly findHostName: (cluster: string, node: string) => string | undefined
 }
 
 /**
@@ -36,40 +36,40 @@ const PERMISSIONS_REFRESH_MS = 10 * 60_000
 
 /** Whether each node has a Wake-on-LAN address, keyed by node name. */
 type WakeOnLanByNode = Readonly<Record<string, boolean>>
-const EXPIRED_TIMESTAMP: At = { wallMs: 0, bootId: '', monoMs: 0 }
+const EXPIRED_TIMESTAMP: Instant = { wallMs: 0, bootId: '', monoMs: 0 }
 
 /** Polls the configured UPSes, and supplies the state of the clusters to the power failure plan. */
 export class UpsService {
-  readonly #parts: UpsServiceParts
-  #settings = ''
+  readonly #deps: UpsServiceDeps
+  #settingsKey = ''
   #watch: UpsWatch | undefined
-  #closing = new AbortController()
+  #stopController = new AbortController()
   #reportLoop: Promise<void> = Promise.resolve()
-  readonly #permissions = new Map<string, { readonly at: At; readonly value: Permissions }>()
-  readonly #wakeOnLanCache = new Map<string, { readonly at: At; readonly value: WakeOnLanByNode }>()
+  readonly #permissionsCache = new Map<string, { readonly at: Instant; readonly value: Permissions }>()
+  readonly #wakeOnLanCache = new Map<string, { readonly at: Instant; readonly value: WakeOnLanByNode }>()
 
-  constructor(parts: UpsServiceParts) {
-    this.#parts = parts
+  constructor(deps: UpsServiceDeps) {
+    this.#deps = deps
   }
 
   /** Starts polling, or restarts it if the UPS settings have changed. */
   async use(ups: UpsConfiguration | undefined): Promise<void> {
     // The key contains references to secrets rather than their values, so rotating a secret does not restart polling.
-    const settings = ups === undefined ? '' : JSON.stringify({ units: ups.units, pollMs: ups.pollMs })
-    if (settings === this.#settings) return
-    this.#settings = settings
+    const settingsKey = ups === undefined ? '' : JSON.stringify({ units: ups.units, pollMs: ups.pollMs })
+    if (settingsKey === this.#settingsKey) return
+    this.#settingsKey = settingsKey
     await this.#stop()
     if (ups === undefined) return
     // The NUT client is loaded only if a UPS is configured, to save memory.
     const { watchNut } = await import('../../clients/nut/watch.ts')
-    const { clock, feed } = this.#parts
+    const { clock, dispatch } = this.#deps
     const { pollMs } = ups
     const units = ups.units.map(({ server, ...unit }) => ({ ...unit, host: server }))
     this.#watch = watchNut({ units, pollMs, timeoutMs: NUT_TIMEOUT_MS }, { clock, random: Math.random })
-    this.#closing = new AbortController()
-    this.#reportLoop = this.#reportClustersLoop(this.#closing.signal)
+    this.#stopController = new AbortController()
+    this.#reportLoop = this.#reportClustersLoop(this.#stopController.signal)
     this.#watch.start((readings) => {
-      feed({ kind: 'ups-read', readings })
+      dispatch({ kind: 'ups-read', readings })
       this.#syncLogins()
     })
   }
@@ -78,16 +78,16 @@ export class UpsService {
   get control(): UpsControl | undefined {
     const ups = this.#watch
     if (ups === undefined) return undefined
-    const { clock, state, watches, shells } = this.#parts
+    const { clock, state, watches, shells } = this.#deps
     const refresh = (watch: ClusterWatch) => this.#refresh(watch)
     return {
-      look: () => ups.poke(),
+      inspect: () => ups.pollNow(),
       variables: (name) => ups.variables(name),
       commands: (name) => ups.commands(name),
       command: (name, command) => ups.command(name, command),
       set: (name, variable, value) => ups.set(name, variable, value),
       forceShutdown: (name) => ups.forceShutdown(name),
-      rehearse: () => rehearse({ clock, state, watches, shells, ups: () => this.#watch, refresh }),
+      rehearse: () => checkPowerFailurePlan({ clock, state, watches, shells, ups: () => this.#watch, refresh }),
     }
   }
 
@@ -96,7 +96,7 @@ export class UpsService {
   }
 
   async #stop(): Promise<void> {
-    this.#closing.abort()
+    this.#stopController.abort()
     await Promise.all([this.#watch?.close(), this.#reportLoop])
     this.#watch = undefined
   }
@@ -106,7 +106,7 @@ export class UpsService {
    * primary upsmon waits for all clients to log out before it cuts the power.
    */
   #syncLogins(): void {
-    const { state } = this.#parts
+    const { state } = this.#deps
     const outage = activePowerOutage(state())
     for (const { host, units } of state().policy.ups?.hosts ?? []) {
       const isOff = outage?.hosts[host]?.step === 'off'
@@ -118,7 +118,7 @@ export class UpsService {
   }
 
   async #reportClustersLoop(signal: AbortSignal): Promise<void> {
-    const { clock, state, watches } = this.#parts
+    const { clock, state, watches } = this.#deps
     while (!signal.aborted) {
       if (activePowerOutage(state()) !== undefined) {
         await Promise.all(watches().map((watch) => watch.refresh(sectionsToPollInOutage(state(), watch.cluster))))
@@ -130,8 +130,8 @@ export class UpsService {
 
   /** Polls the cluster again, ignoring cached data, and reports its state to the core. */
   async #refresh(watch: ClusterWatch): Promise<void> {
-    const { signal } = this.#closing
-    this.#permissions.delete(watch.cluster)
+    const { signal } = this.#stopController
+    this.#permissionsCache.delete(watch.cluster)
     const wakeable = this.#wakeOnLanCache.get(watch.cluster)
     if (wakeable !== undefined) this.#wakeOnLanCache.set(watch.cluster, { ...wakeable, at: EXPIRED_TIMESTAMP })
     await watch.refresh(['status', 'votes', 'ha', 'resources', 'guests'])
@@ -140,41 +140,41 @@ export class UpsService {
 
   /** Sends the current state of the cluster to the core. */
   async #reportCluster(watch: ClusterWatch, signal: AbortSignal): Promise<void> {
-    const { clock, feed, hostOf } = this.#parts
+    const { clock, dispatch, findHostName } = this.#deps
     // Nothing is reported until a node has responded, so that the core state machine keeps its previous data about the
     // cluster.
     if (Object.keys(watch.views().views).length === 0) return
-    const permissions = await this.#permissionsOf(watch, signal)
+    const permissions = await this.#getPermissions(watch, signal)
     if (signal.aborted) return
     const model = buildClusterModel(watch.views(), clock.now(), watch.pollMs)
-    const site = powerPlanClusterOf(model, (node) => hostOf(watch.cluster, node), permissions)
-    const wakeable = await this.#wakeOnLanSupportOf(watch, site, signal)
+    const site = toPowerPlanCluster(model, (node) => findHostName(watch.cluster, node), permissions)
+    const wakeable = await this.#getWakeOnLanSupport(watch, site, signal)
     if (signal.aborted) return
     const nodes = site.nodes.map((node) => {
       const isWakeable = wakeable[node.node]
       return isWakeable === undefined ? node : { ...node, wakeable: isWakeable }
     })
-    feed({ kind: 'power-site', site: { ...site, nodes } })
+    dispatch({ kind: 'power-site', site: { ...site, nodes } })
   }
 
   /**
    * Returns which nodes have a Wake-on-LAN address in Proxmox. The result is cached and is not refreshed during a power
    * failure.
    */
-  async #wakeOnLanSupportOf(
+  async #getWakeOnLanSupport(
     watch: ClusterWatch,
     { nodes }: PowerPlanCluster,
     signal: AbortSignal,
   ): Promise<WakeOnLanByNode> {
-    const { clock, state } = this.#parts
-    const known = this.#wakeOnLanCache.get(watch.cluster)
-    const isFresh = known !== undefined && elapsedMs(known.at, clock.now()) < PERMISSIONS_REFRESH_MS
-    if (isFresh || activePowerOutage(state()) !== undefined) return known?.value ?? {}
-    const value: Record<string, boolean> = { ...known?.value }
+    const { clock, state } = this.#deps
+    const cached = this.#wakeOnLanCache.get(watch.cluster)
+    const isFresh = cached !== undefined && elapsedMs(cached.at, clock.now()) < PERMISSIONS_REFRESH_MS
+    if (isFresh || activePowerOutage(state()) !== undefined) return cached?.value ?? {}
+    const value: Record<string, boolean> = { ...cached?.value }
     await Promise.all(
       nodes.map(async ({ node, online }) => {
-        const asked = online ? await watch.wakeAddress(node, signal) : undefined
-        if (asked?.ok === true) value[node] = asked.value !== undefined
+        const response = online ? await watch.wakeAddress(node, signal) : undefined
+        if (response?.ok === true) value[node] = response.value !== undefined
       }),
     )
     if (!signal.aborted) this.#wakeOnLanCache.set(watch.cluster, { at: clock.now(), value })
@@ -182,15 +182,15 @@ export class UpsService {
   }
 
   /** Returns the privileges of the token. The result is cached and is not refreshed during a power failure. */
-  async #permissionsOf(watch: ClusterWatch, signal: AbortSignal): Promise<Permissions | undefined> {
-    const { clock, state } = this.#parts
-    const known = this.#permissions.get(watch.cluster)
-    const isFresh = known !== undefined && elapsedMs(known.at, clock.now()) < PERMISSIONS_REFRESH_MS
-    if (isFresh || activePowerOutage(state()) !== undefined) return known?.value
-    const asked = await watch.permissions(signal)
-    if (!asked.ok) return known?.value
-    this.#permissions.set(watch.cluster, { at: clock.now(), value: asked.value })
-    return asked.value
+  async #getPermissions(watch: ClusterWatch, signal: AbortSignal): Promise<Permissions | undefined> {
+    const { clock, state } = this.#deps
+    const cached = this.#permissionsCache.get(watch.cluster)
+    const isFresh = cached !== undefined && elapsedMs(cached.at, clock.now()) < PERMISSIONS_REFRESH_MS
+    if (isFresh || activePowerOutage(state()) !== undefined) return cached?.value
+    const response = await watch.permissions(signal)
+    if (!response.ok) return cached?.value
+    this.#permissionsCache.set(watch.cluster, { at: clock.now(), value: response.value })
+    return response.value
   }
 }
 

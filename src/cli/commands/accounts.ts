@@ -5,10 +5,10 @@ import type { Cli } from '../cli.ts'
 
 const loadAccountActions = () => import('../accounts.ts')
 
-const roleOption = (byDefault: Role) =>
+const roleOption = (defaultRole: Role) =>
   new Option('--role <role>', 'a viewer has read-only access; an operator can also make changes')
     .choices(['viewer', 'operator'])
-    .default(byDefault)
+    .default(defaultRole)
 
 export function usersCommand(cli: Cli): Command {
   const users = new Command('users').description('manage web page users; works without a running watchdog')

@@ -35,30 +35,32 @@ export function alertmanagerCommand(cli: Cli): Command {
 
 async function runAlertmanagerCheck(cli: Cli, file: string, options: Options): Promise<Exit> {
   const relays = [options.relayA, options.relayB].filter((relay) => relay !== undefined)
-  const wrong = relays.find((relay) => !/^https?:\/\//i.test(relay) || !URL.canParse(relay))
-  if (wrong !== undefined) {
+  const invalidRelay = relays.find((relay) => !/^https?:\/\//i.test(relay) || !URL.canParse(relay))
+  if (invalidRelay !== undefined) {
     return fail(cli, {
       exit: 'usage',
       sentence: 'The URLs for --relay-a and --relay-b must begin with http:// or https://.',
     })
   }
-  const read = await readAlertmanagerFile(file)
-  if (!read.ok) return fail(cli, { exit: 'configuration', sentence: read.sentence })
-  const { source } = read
+  const result = await readAlertmanagerFile(file)
+  if (!result.ok) return fail(cli, { exit: 'configuration', sentence: result.sentence })
+  const { source } = result
   const { checkAlertmanager, locateFindings } = await import('../../clients/alertmanager/check.ts')
-  const { relayReceiverSnippet } = await import('../../clients/alertmanager/receiver-text.ts')
+  const { formatRelayReceiverYaml } = await import('../../clients/alertmanager/receiver-snippet.ts')
   const report = checkAlertmanager(source, { deadMan: options.deadMan, relays })
-  const probed = options.probe === true ? await runWebhookProbes(report.model.webhooks) : []
-  const findings = locateFindings([...report.findings, ...probed], source)
+  const probeFindings = options.probe === true ? await runWebhookProbes(report.model.webhooks) : []
+  const findings = locateFindings([...report.findings, ...probeFindings], source)
   // A file without findings is already set up correctly, so the sample receiver is printed only on request.
-  const wanted = relays.length > 0 || findings.length > 0 || options.json === true
-  const receiver = wanted ? relayReceiverSnippet({ a: options.relayA, b: options.relayB }, options.deadMan) : undefined
-  const { renderCheck, checkAsJson } = await import('../render/alertmanager.ts')
-  const shown = { file: source.file, findings, deadMan: report.deadMan, critical: report.critical, receiver }
-  if (options.json === true) cli.terminal.out(JSON.stringify(checkAsJson(shown), null, 2))
+  const showReceiver = relays.length > 0 || findings.length > 0 || options.json === true
+  const receiver = showReceiver
+    ? formatRelayReceiverYaml({ a: options.relayA, b: options.relayB }, options.deadMan)
+    : undefined
+  const { renderAlertmanagerReport, alertmanagerReportToJson } = await import('../render/alertmanager.ts')
+  const checkResult = { file: source.file, findings, deadMan: report.deadMan, critical: report.critical, receiver }
+  if (options.json === true) cli.terminal.out(JSON.stringify(alertmanagerReportToJson(checkResult), null, 2))
   else {
-    const { canvasOf } = await import('../text/canvas.ts')
-    cli.terminal.raw(`${renderCheck(shown, options.deadMan, canvasOf(cli.terminal))}\n`)
+    const { createCanvas } = await import('../text/canvas.ts')
+    cli.terminal.raw(`${renderAlertmanagerReport(checkResult, options.deadMan, createCanvas(cli.terminal))}\n`)
   }
   return findings.some(({ severity }) => severity === 'error') ? 'no' : 'ok'
 }
@@ -73,15 +75,15 @@ async function runWebhookProbes(
 
 async function readAlertmanagerFile(file: string) {
   const { readFileSync } = await import('node:fs')
-  const { readAlertmanager, decodeYamlBytes } = await import('../read-alertmanager.ts')
-  const { describeEncodingError } = await import('../../config/saved-text.ts')
+  const { parseAlertmanagerYaml, decodeYamlBytes } = await import('../read-alertmanager.ts')
+  const { describeEncodingError } = await import('../../config/text-encoding.ts')
   const name = file === '-' ? 'standard input' : file
   try {
     const bytes = readFileSync(file === '-' ? 0 : file)
     const text = decodeYamlBytes(bytes)
-    if (text !== undefined) return readAlertmanager(text, name)
-    const why = describeEncodingError(bytes) ?? 'it is not valid UTF-8'
-    return { ok: false, sentence: `Could not decode ${name}, and Alertmanager will reject it too: ${why}.` } as const
+    if (text !== undefined) return parseAlertmanagerYaml(text, name)
+    const reason = describeEncodingError(bytes) ?? 'it is not valid UTF-8'
+    return { ok: false, sentence: `Could not decode ${name}, and Alertmanager will reject it too: ${reason}.` } as const
   } catch (error) {
     const code = (error as NodeJS.ErrnoException).code ?? 'unknown'
     return { ok: false, sentence: `Could not read ${name} (${code}).` } as const

@@ -1,12 +1,12 @@
 import { Command, InvalidArgumentError } from 'commander'
-import { numberArgument, rejectUnknownSubcommands } from '../arguments.ts'
+import { createIntegerParser, rejectUnknownSubcommands } from '../arguments.ts'
 import type { Cli } from '../cli.ts'
 
 const parseId = (text: string): number => {
   if (/^[1-9]\d{0,14}$/.test(text)) return Number(text)
   throw new InvalidArgumentError('Expected a number from the ID column.')
 }
-const collectIds = (text: string, before: readonly number[] = []): readonly number[] => [...before, parseId(text)]
+const collectIds = (text: string, previous: readonly number[] = []): readonly number[] => [...previous, parseId(text)]
 const CHANNEL_OPTION_HELP = 'only for this channel'
 
 const EXAMPLES = `
@@ -32,7 +32,7 @@ function addListCommands(cli: Cli, alerts: Command): void {
   rejectUnknownSubcommands(alerts, alerts.command('list', { isDefault: true }))
     .description('list firing alerts')
     .option('--all', 'include resolved alerts')
-    .option('--limit <count>', 'the maximum number to show, newest first', numberArgument(1, 1000), 100)
+    .option('--limit <count>', 'the maximum number to show, newest first', createIntegerParser(1, 1000), 100)
     .option('--json', 'print JSON')
     .action(async (options) => {
       const { listAlerts } = await import('../alerts.ts')
@@ -92,7 +92,7 @@ function addDeadLetterCommands(cli: Cli, alerts: Command): void {
     .command('dead')
     .description('list dead letters: messages that were rejected permanently or expired undelivered')
     .option('--channel <name>', CHANNEL_OPTION_HELP)
-    .option('--limit <count>', 'the maximum number to show, newest first', numberArgument(1, 1000), 100)
+    .option('--limit <count>', 'the maximum number to show, newest first', createIntegerParser(1, 1000), 100)
     .option('--json', 'print JSON')
     .action(async (options) => {
       const { listDeadLetters } = await import('../alerts.ts')

@@ -26,17 +26,17 @@ export function auditCommand(cli: Cli): Command {
 }
 
 async function runAudit(cli: Cli, options: Options): Promise<Exit> {
-  const audited = await fetchAuditFindings(cli, options.offline === true)
-  if (!audited.ok) return fail(cli, audited)
-  const { findings } = audited
+  const result = await fetchAuditFindings(cli, options.offline === true)
+  if (!result.ok) return fail(cli, result)
+  const { findings } = result
   const { worstSeverity } = await import('../../core/audit/audit.ts')
   const severity = worstSeverity(findings)
   if (options.json === true) {
     cli.terminal.out(JSON.stringify({ worst: severity ?? null, findings }, null, 2))
   } else {
     const { renderAudit } = await import('../render/audit.ts')
-    const { canvasOf } = await import('../text/canvas.ts')
-    const canvas = canvasOf(cli.terminal)
+    const { createCanvas } = await import('../text/canvas.ts')
+    const canvas = createCanvas(cli.terminal)
     cli.terminal.out(renderAudit(findings, canvas, options.all))
   }
   if (severity === 'critical') return 'critical'
@@ -45,8 +45,8 @@ async function runAudit(cli: Cli, options: Options): Promise<Exit> {
 
 async function fetchAuditFindings(cli: Cli, offline: boolean): Promise<AuditResult> {
   if (offline) return auditFromConfiguration(cli)
-  const { clientOf } = await import('../client.ts')
-  const found = await clientOf(cli)
+  const { resolveClient } = await import('../client.ts')
+  const found = await resolveClient(cli)
   if (!found.ok) return found
   const reply = await found.client.call('audit', { timeoutMs: TIMEOUT_MS })
   if (reply.ok) return { ok: true, findings: reply.value.findings }
@@ -56,8 +56,8 @@ async function fetchAuditFindings(cli: Cli, offline: boolean): Promise<AuditResu
 }
 
 async function auditFromConfiguration(cli: Cli): Promise<AuditResult> {
-  const { configurationOf } = await import('../configuration.ts')
-  const loaded = configurationOf(cli)
+  const { loadCliConfiguration } = await import('../configuration.ts')
+  const loaded = loadCliConfiguration(cli)
   if (!loaded.ok) return loaded
   const { auditOffline } = await import('../../app/proxmox/audit-offline.ts')
   return { ok: true, findings: await auditOffline(loaded.configuration) }

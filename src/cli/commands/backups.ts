@@ -13,20 +13,20 @@ export function backupsCommand(cli: Cli): Command {
 }
 
 async function showBackups(cli: Cli, { json }: Options): Promise<Exit> {
-  const { clientOf } = await import('../client.ts')
-  const found = await clientOf(cli)
+  const { resolveClient } = await import('../client.ts')
+  const found = await resolveClient(cli)
   if (!found.ok) return fail(cli, found)
   const backups = await found.client.call('backups')
   if (!backups.ok) return fail(cli, backups)
   const results = await found.client.call('checks')
   if (!results.ok) return fail(cli, results)
-  const all = { ...backups.value, checks: results.value.checks.filter(({ area }) => area === 'backups') }
-  if (all.checks.length === 0) {
-    const { noSuchCluster } = await import('../names.ts')
-    return fail(cli, noSuchCluster([], undefined))
+  const report = { ...backups.value, checks: results.value.checks.filter(({ area }) => area === 'backups') }
+  if (report.checks.length === 0) {
+    const { unknownClusterFailure } = await import('../names.ts')
+    return fail(cli, unknownClusterFailure([], undefined))
   }
   const { renderBackups } = await import('../render/backups.ts')
-  const { canvasOf } = await import('../text/canvas.ts')
-  cli.terminal.out(json === true ? JSON.stringify(all, null, 2) : renderBackups(all, canvasOf(cli.terminal)))
+  const { createCanvas } = await import('../text/canvas.ts')
+  cli.terminal.out(json === true ? JSON.stringify(report, null, 2) : renderBackups(report, createCanvas(cli.terminal)))
   return 'ok'
 }

@@ -1,5 +1,5 @@
 import { Command } from 'commander'
-import type { Clusters } from '../../api/cluster.ts'
+import type { ClustersResponse } from '../../api/cluster.ts'
 import { type Cli, fail } from '../cli.ts'
 import type { Client, Reply } from '../client.ts'
 import type { Exit } from '../exit-codes.ts'
@@ -18,40 +18,40 @@ export function clusterCommand(cli: Cli): Command {
 }
 
 async function showClusters(cli: Cli, name: string | undefined, options: Options): Promise<Exit> {
-  const { clientOf } = await import('../client.ts')
-  const found = await clientOf(cli)
+  const { resolveClient } = await import('../client.ts')
+  const found = await resolveClient(cli)
   if (!found.ok) return fail(cli, found)
-  const draw = await loadRenderer(options)
-  const { canvasOf } = await import('../text/canvas.ts')
+  const render = await loadRenderer(options)
+  const { createCanvas } = await import('../text/canvas.ts')
   if (options.watch === true) {
     const { watch } = await import('../interruption.ts')
-    return watch(cli, () => fetchClusters(found.client, name), options, draw)
+    return watch(cli, () => fetchClusters(found.client, name), options, render)
   }
   const reply = await fetchClusters(found.client, name)
   if (!reply.ok) return fail(cli, reply)
-  cli.terminal.out(draw(reply.value, canvasOf(cli.terminal)))
+  cli.terminal.out(render(reply.value, createCanvas(cli.terminal)))
   return 'ok'
 }
 
-type ClusterRenderer = (clusters: Clusters, canvas: Canvas) => string
+type ClusterRenderer = (clusters: ClustersResponse, canvas: Canvas) => string
 
 async function loadRenderer({ json }: Options): Promise<ClusterRenderer> {
   if (json === true) return (value) => JSON.stringify(value, null, 2)
   const { renderCluster } = await import('../render/cluster.ts')
   const { sanitizeLine } = await import('../text/paint.ts')
   return ({ clusters }, canvas) => {
-    const titled = (name: string) =>
+    const formatHeading = (name: string) =>
       clusters.length > 1 ? `${canvas.paint('bold', sanitizeLine(`Cluster ${name}`))}\n` : ''
-    return clusters.map((each) => titled(each.name) + renderCluster(each, canvas)).join('\n\n\n')
+    return clusters.map((cluster) => formatHeading(cluster.name) + renderCluster(cluster, canvas)).join('\n\n\n')
   }
 }
 
-async function fetchClusters(client: Client, name: string | undefined): Promise<Reply<Clusters>> {
+async function fetchClusters(client: Client, name: string | undefined): Promise<Reply<ClustersResponse>> {
   const reply = await client.call('clusters')
   if (!reply.ok) return reply
-  const all = reply.value.clusters
-  const { clustersNamed, noSuchCluster } = await import('../names.ts')
-  const clusters = clustersNamed(all, name)
+  const allClusters = reply.value.clusters
+  const { filterClustersByName, unknownClusterFailure } = await import('../names.ts')
+  const clusters = filterClustersByName(allClusters, name)
   if (clusters.length > 0) return { ok: true, value: { clusters } }
-  return noSuchCluster(all, name)
+  return unknownClusterFailure(allClusters, name)
 }

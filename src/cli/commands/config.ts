@@ -1,5 +1,5 @@
 import { Command } from 'commander'
-import { count } from '../../core/phrase.ts'
+import { formatCount } from '../../core/format.ts'
 import { type Cli, fail } from '../cli.ts'
 import type { Exit } from '../exit-codes.ts'
 import { reloadCommand } from './reload.ts'
@@ -26,8 +26,8 @@ export function configCommand(cli: Cli): Command {
     .command('schema')
     .description('print the JSON Schema of the configuration file, for editors')
     .action(async () => {
-      const { schemaText } = await import('../../app/configuration/texts.ts')
-      cli.terminal.raw(schemaText())
+      const { renderJsonSchema } = await import('../../app/configuration/render.ts')
+      cli.terminal.raw(renderJsonSchema())
       cli.end('ok')
     })
   config.addCommand(reloadCommand(cli).description('the same as `proxmox-watchdog reload`'))
@@ -36,8 +36,8 @@ export function configCommand(cli: Cli): Command {
 
 async function loadConfigFile(cli: Cli, file: string | undefined) {
   const { loadConfiguration } = await import('../../app/configuration/load.ts')
-  const named = file ?? cli.globals().config
-  return loadConfiguration({ env: cli.env, file: named })
+  const configFile = file ?? cli.globals().config
+  return loadConfiguration({ env: cli.env, file: configFile })
 }
 
 async function checkConfig(cli: Cli, file: string | undefined, options: CheckOptions): Promise<Exit> {
@@ -47,24 +47,24 @@ async function checkConfig(cli: Cli, file: string | undefined, options: CheckOpt
     const { formatProblems } = await import('../../config/problem.ts')
     return fail(cli, { exit: 'configuration', sentence: formatProblems(loaded.problems) })
   }
-  const { risks } = await import('../../config/risks/risks.ts')
-  const { inspectMachine } = await import('../../app/configuration/surroundings.ts')
+  const { findConfigurationRisks } = await import('../../config/risks/risks.ts')
+  const { inspectMachine } = await import('../../app/configuration/machine-facts.ts')
   const { configuration, warnings } = loaded
   const { compareOutlets } = await import('../compare-outlets.ts')
-  const { doubts, unheard } = await compareOutlets(configuration, options.devices === true)
-  const found = [...doubts, ...risks(configuration, inspectMachine())]
+  const { doubts, comparisonErrors } = await compareOutlets(configuration, options.devices === true)
+  const allRisks = [...doubts, ...findConfigurationRisks(configuration, inspectMachine())]
   const { hosts, powerDevices, references, alerting, mode } = configuration
   const counts = [
-    count(hosts.length, 'host'),
-    count(powerDevices.length, 'power device'),
-    count(references.length, 'reference'),
-    count(alerting.channels.length, 'channel'),
+    formatCount(hosts.length, 'host'),
+    formatCount(powerDevices.length, 'power device'),
+    formatCount(references.length, 'reference'),
+    formatCount(alerting.channels.length, 'channel'),
   ]
   terminal.out(`${configuration.file ?? 'The environment configuration'} is valid: mode ${mode}, ${counts.join(', ')}.`)
   for (const { sentence } of warnings) terminal.out(`warning: ${sentence}`)
-  for (const { code, sentence, remedy } of found) terminal.out(`risk: ${sentence} ${remedy} [${code}]`)
-  for (const sentence of unheard) terminal.out(`note: ${sentence}`)
-  return options.strict === true && found.length + warnings.length > 0 ? 'configuration' : 'ok'
+  for (const { code, sentence, remedy } of allRisks) terminal.out(`risk: ${sentence} ${remedy} [${code}]`)
+  for (const sentence of comparisonErrors) terminal.out(`note: ${sentence}`)
+  return options.strict === true && allRisks.length + warnings.length > 0 ? 'configuration' : 'ok'
 }
 
 async function showConfig(cli: Cli, file: string | undefined): Promise<Exit> {
@@ -73,7 +73,7 @@ async function showConfig(cli: Cli, file: string | undefined): Promise<Exit> {
     const { formatProblems } = await import('../../config/problem.ts')
     return fail(cli, { exit: 'configuration', sentence: formatProblems(loaded.problems) })
   }
-  const { showConfiguration } = await import('../../app/configuration/texts.ts')
+  const { showConfiguration } = await import('../../app/configuration/render.ts')
   cli.terminal.raw(showConfiguration(loaded))
   return 'ok'
 }

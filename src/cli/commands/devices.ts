@@ -16,10 +16,10 @@ export function devicesCommand(cli: Cli): Command {
 
 async function acceptDevice(cli: Cli, device: string, options: { readonly yes?: boolean }): Promise<Exit> {
   const { confirm } = await import('../confirm.ts')
-  const agreed = await confirm(
+  const confirmation = await confirm(
     cli,
     `The device that now responds as ${device} will be trusted, and its outlets will be assumed to power the same hosts as before.`,
     options.yes === true,
   )
-  return agreed.ok ? sendOrder(cli, { order: 'accept-device', device }) : fail(cli, agreed)
+  return confirmation.ok ? sendOrder(cli, { order: 'accept-device', device }) : fail(cli, confirmation)
 }

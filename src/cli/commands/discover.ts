@@ -1,5 +1,5 @@
 import { Command } from 'commander'
-import { collectRepeatedOption, durationOf, numberArgument } from '../arguments.ts'
+import { collectRepeatedOption, createIntegerParser, parseDurationOption } from '../arguments.ts'
 import { type Cli, fail } from '../cli.ts'
 import type { DeviceOptions } from '../discover-device.ts'
 import type { Exit } from '../exit-codes.ts'
@@ -11,7 +11,7 @@ const PASSWORD_HINT =
 
 /** Adds the options that `discover`, `init` and `setup` need to connect to a device that is not configured yet. */
 export function addDeviceOptions(command: Command, withPasswordHint = true): Command {
-  const port = numberArgument(1, 65_535)
+  const port = createIntegerParser(1, 65_535)
   return command
     .option(
       '--driver <name>',
@@ -52,11 +52,11 @@ async function showDevice(cli: Cli, address: string, options: Options): Promise<
     terminal.out(JSON.stringify(found.identity, null, 2))
     return 'ok'
   }
-  const { table } = await import('../text/table.ts')
+  const { renderTable } = await import('../text/table.ts')
   const { sanitizeLine } = await import('../text/paint.ts')
-  const { canvasOf } = await import('../text/canvas.ts')
+  const { createCanvas } = await import('../text/canvas.ts')
   const { stateStyle } = await import('../render/power.ts')
-  const { formatWatts } = await import('../../api/words/power.ts')
+  const { formatWatts } = await import('../../api/text/power.ts')
   const { identity, setup } = found
   terminal.out(
     sanitizeLine(
@@ -70,39 +70,39 @@ async function showDevice(cli: Cli, address: string, options: Options): Promise<
     { title: 'STATE' },
     { title: 'POWER', right: true },
   ]
-  const rows = identity.outlets.map(({ outlet, alias, state, watts: drawn }) => [
+  const rows = identity.outlets.map(({ outlet, alias, state, watts }) => [
     outlet,
     ...(setup.label === undefined ? [] : [setup.label(outlet)]),
     alias ?? '',
     { text: state, style: stateStyle(state) },
-    formatWatts(drawn),
+    formatWatts(watts),
   ])
-  terminal.out(table(columns, rows, canvasOf(terminal)).join('\n'))
+  terminal.out(renderTable(columns, rows, createCanvas(terminal)).join('\n'))
   const driver = options.driver === undefined ? '' : ` --driver ${options.driver}`
   terminal.err(`To create a configuration for this device, run \`proxmox-watchdog init ${address}${driver}\`.`)
   return 'ok'
 }
 
 async function searchNetwork(cli: Cli, options: Options): Promise<Exit> {
-  const waiting = await durationOf('--wait', options.wait)
-  if (!waiting.ok) return fail(cli, waiting)
-  const { discoverNetwork, localNetworks } = await import('../discover-network.ts')
-  const found = await discoverNetwork(localNetworks(waiting.ms), options.driver)
+  const waitDuration = await parseDurationOption('--wait', options.wait)
+  if (!waitDuration.ok) return fail(cli, waitDuration)
+  const { discoverNetwork, listLocalNetworks } = await import('../discover-network.ts')
+  const found = await discoverNetwork(listLocalNetworks(waitDuration.ms), options.driver)
   if (!found.ok) return fail(cli, found)
   const { terminal } = cli
   if (options.json === true) {
     terminal.out(JSON.stringify(found.devices, null, 2))
     return 'ok'
   }
-  for (const trouble of found.troubles) terminal.err(trouble)
+  for (const error of found.troubles) terminal.err(error)
   if (found.devices.length === 0) {
     terminal.out(
       'No power device was found on the local network. Some do not announce themselves: try again with an address and --driver.',
     )
     return 'no'
   }
-  const { table } = await import('../text/table.ts')
-  const { canvasOf } = await import('../text/canvas.ts')
+  const { renderTable } = await import('../text/table.ts')
+  const { createCanvas } = await import('../text/canvas.ts')
   const columns = [
     { title: 'ADDRESS' },
     { title: 'DRIVER' },
@@ -119,7 +119,7 @@ async function searchNetwork(cli: Cli, options: Options): Promise<Exit> {
     alias ?? '',
     deviceId ?? '',
   ])
-  terminal.out(table(columns, rows, canvasOf(terminal)).join('\n'))
+  terminal.out(renderTable(columns, rows, createCanvas(terminal)).join('\n'))
   for (const { address, model, unusable } of found.devices) {
     if (unusable !== undefined) terminal.out(`${address} (${model}) cannot be used: ${unusable}`)
   }

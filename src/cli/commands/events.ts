@@ -1,6 +1,6 @@
 import { Command } from 'commander'
 import type { Event } from '../../api/events.ts'
-import { numberArgument } from '../arguments.ts'
+import { createIntegerParser } from '../arguments.ts'
 import { type Cli, fail } from '../cli.ts'
 import type { Client } from '../client.ts'
 import type { Exit } from '../exit-codes.ts'
@@ -26,7 +26,7 @@ export function eventsCommand(cli: Cli): Command {
       '--since <time>',
       'only events since this time: 2h, "yesterday 22:00" or 2025-03-01T12:00 (same formats as `history`)',
     )
-    .option('--limit <count>', 'the maximum number of events to show', numberArgument(1, MAX_EVENTS), 50)
+    .option('--limit <count>', 'the maximum number of events to show', createIntegerParser(1, MAX_EVENTS), 50)
     .option('-f, --follow', 'keep printing new events, until Ctrl-C')
     .option('--json', 'one JSON object per line')
     .addHelpText(
@@ -39,18 +39,18 @@ export function eventsCommand(cli: Cli): Command {
 async function showEvents(cli: Cli, options: Options): Promise<Exit> {
   const since = await parseSinceOption(options.since)
   if (!since.ok) return fail(cli, since)
-  const { clientOf } = await import('../client.ts')
-  const found = await clientOf(cli)
+  const { resolveClient } = await import('../client.ts')
+  const found = await resolveClient(cli)
   if (!found.ok) return fail(cli, found)
-  const show = await loadEventPrinter(cli, options)
+  const printEvent = await loadEventPrinter(cli, options)
   const { code, limit } = options
   const { canonicalName } = await import('../names.ts')
   const host = await canonicalName(found.client, 'host', options.host)
   const reply = await found.client.call('events', { query: { host, code, limit, since: since.at } })
   if (!reply.ok) return fail(cli, reply)
-  for (const event of reply.value.events) show(event)
+  for (const event of reply.value.events) printEvent(event)
   return options.follow === true
-    ? followEvents(cli, found.client, { ...options, host }, reply.value.events.at(-1)?.id, show)
+    ? followEvents(cli, found.client, { ...options, host }, reply.value.events.at(-1)?.id, printEvent)
     : 'ok'
 }
 
@@ -58,8 +58,8 @@ async function loadEventPrinter(cli: Cli, options: Options): Promise<(event: Eve
   const { terminal } = cli
   if (options.json === true) return (event) => terminal.out(JSON.stringify(event))
   const { eventLine } = await import('../render/events.ts')
-  const { canvasOf } = await import('../text/canvas.ts')
-  return (event) => terminal.out(eventLine(event, canvasOf(terminal)))
+  const { createCanvas } = await import('../text/canvas.ts')
+  return (event) => terminal.out(eventLine(event, createCanvas(terminal)))
 }
 
 /**
@@ -69,13 +69,13 @@ async function followEvents(
   cli: Cli,
   client: Client,
   { host, code }: Options,
-  last: number | undefined,
-  show: (event: Event) => void,
+  lastEventId: number | undefined,
+  printEvent: (event: Event) => void,
 ): Promise<Exit> {
   const { readEvents } = await import('../event-reader.ts')
   const { interruptSignal, pause } = await import('../interruption.ts')
-  const stop = interruptSignal()
-  let after = last ?? (await newestEventId(client))
+  const signal = interruptSignal()
+  let after = lastEventId ?? (await fetchNewestEventId(client))
   let warned = false
   const handlers = {
     opened: () => {
@@ -83,30 +83,30 @@ async function followEvents(
     },
     event: (event: Event) => {
       after = event.id ?? after
-      show(event)
+      printEvent(event)
     },
   }
-  while (!stop.aborted) {
-    const end = await readEvents(client.path, { host, code, after }, handlers, stop)
-    if (stop.aborted) break
-    if (!warned && !end.ok) cli.terminal.err(`${end.sentence} Retrying.`)
-    warned = warned || !end.ok
-    await pause(RETRY_MS, stop)
+  while (!signal.aborted) {
+    const result = await readEvents(client.path, { host, code, after }, handlers, signal)
+    if (signal.aborted) break
+    if (!warned && !result.ok) cli.terminal.err(`${result.sentence} Retrying.`)
+    warned = warned || !result.ok
+    await pause(RETRY_MS, signal)
   }
   return 'ok'
 }
 
 /** Returns the ID of the newest event. `--follow` starts from this ID if the filter has not matched any event yet. */
-async function newestEventId(client: Client): Promise<number | undefined> {
+async function fetchNewestEventId(client: Client): Promise<number | undefined> {
   const reply = await client.call('events', { query: { limit: 1 } })
   return reply.ok ? (reply.value.events[0]?.id ?? 0) : undefined
 }
 
 async function parseSinceOption(text: string | undefined) {
   if (text === undefined) return { ok: true as const, at: undefined }
-  const { INVALID_TIME_HINT, parseMoment } = await import('../../core/history/moment.ts')
+  const { INVALID_TIME_HINT, parsePastTime } = await import('../../core/history/parse-time.ts')
   const { localCalendar } = await import('../arguments.ts')
-  const moment = parseMoment(text, Date.now(), localCalendar)
+  const moment = parsePastTime(text, Date.now(), localCalendar)
   if (moment !== undefined) return { ok: true as const, at: new Date(moment.wallMs).toISOString() }
   return { ok: false as const, exit: 'usage' as const, sentence: `--since ${text}: ${INVALID_TIME_HINT}.` }
 }

@@ -14,8 +14,8 @@ export function explainCommand(cli: Cli): Command {
 }
 
 async function explainHost(cli: Cli, host: string, options: Options): Promise<Exit> {
-  const { clientOf } = await import('../client.ts')
-  const found = await clientOf(cli)
+  const { resolveClient } = await import('../client.ts')
+  const found = await resolveClient(cli)
   if (!found.ok) return fail(cli, found)
   const { canonicalName } = await import('../names.ts')
   const reply = await found.client.call('host', { host: await canonicalName(found.client, 'host', host) })
@@ -26,7 +26,7 @@ async function explainHost(cli: Cli, host: string, options: Options): Promise<Ex
     return 'ok'
   }
   const { renderExplanation } = await import('../render/explain.ts')
-  const { canvasOf } = await import('../text/canvas.ts')
-  terminal.out(renderExplanation(reply.value, canvasOf(terminal), options.all))
+  const { createCanvas } = await import('../text/canvas.ts')
+  terminal.out(renderExplanation(reply.value, createCanvas(terminal), options.all))
   return 'ok'
 }

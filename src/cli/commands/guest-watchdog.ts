@@ -5,7 +5,7 @@ import type { GuestWatchdogSubcommand } from '../guest-watchdog.ts'
 
 export function guestWatchdogCommand(cli: Cli): Command {
   const command = new Command('watchdog').description('manage the watchdog device that resets a VM when it hangs')
-  const add = (verb: GuestWatchdogSubcommand, description: string) =>
+  const addSubcommand = (verb: GuestWatchdogSubcommand, description: string) =>
     command
       .command(verb)
       .description(description)
@@ -18,13 +18,13 @@ export function guestWatchdogCommand(cli: Cli): Command {
         // included.
         cli.end(await runGuestWatchdog(cli, verb, guest, self.optsWithGlobals()))
       })
-  const system = () =>
+  const osOption = () =>
     new Option('--os <system>', 'print the setup commands for this guest operating system').choices(GUEST_SYSTEMS)
-  add(
+  addSubcommand(
     'status',
     'show the watchdog device, its driver, whether the guest is feeding it, and the remaining setup steps',
-  ).addOption(system())
-  add('enable', 'add an i6300esb device; takes effect the next time the VM starts')
+  ).addOption(osOption())
+  addSubcommand('enable', 'add an i6300esb device; takes effect the next time the VM starts')
     .addOption(
       new Option(
         '--action <action>',
@@ -32,10 +32,10 @@ export function guestWatchdogCommand(cli: Cli): Command {
       ).choices(WATCHDOG_ACTIONS),
     )
     .option('--inside', 'also use the guest agent to configure systemd in the VM to feed the watchdog device')
-    .addOption(system())
+    .addOption(osOption())
     .addHelpText('after', '\nExample:\n  proxmox-watchdog guests watchdog enable web1 --inside')
-  add('disable', 'remove the device; takes effect the next time the VM starts')
-  add('test', 'crash the VM’s kernel and verify that the watchdog device recovers the VM').option(
+  addSubcommand('disable', 'remove the device; takes effect the next time the VM starts')
+  addSubcommand('test', 'crash the VM’s kernel and verify that the watchdog device recovers the VM').option(
     '--confirm <name>',
     'confirm with the name of the VM instead of being prompted',
   )

@@ -1,5 +1,5 @@
 import { Command } from 'commander'
-import type { Guest, GuestCountSummary, Guests } from '../../api/cluster.ts'
+import type { Guest, GuestCountSummary, GuestsResponse } from '../../api/cluster.ts'
 import { type Cli, fail } from '../cli.ts'
 import type { Client, CliFailure, Reply } from '../client.ts'
 import type { Exit } from '../exit-codes.ts'
@@ -32,38 +32,41 @@ export function guestsCommand(cli: Cli): Command {
 }
 
 async function listGuests(cli: Cli, options: Options): Promise<Exit> {
-  const { clientOf } = await import('../client.ts')
-  const found = await clientOf(cli)
+  const { resolveClient } = await import('../client.ts')
+  const found = await resolveClient(cli)
   if (!found.ok) return fail(cli, found)
   const reply = await fetchGuests(found.client, options.cluster)
   if (!reply.ok) return fail(cli, reply)
   const { canonicalName } = await import('../names.ts')
   const node = await canonicalName(found.client, 'node', options.node)
-  const wanted = { ...options, node }
-  const shown = reply.value.map((each) => ({
-    ...each,
-    guests: each.guests.filter((guest) => matchesFilters(guest, wanted)),
+  const filters = { ...options, node }
+  const filteredClusters = reply.value.map((cluster) => ({
+    ...cluster,
+    guests: cluster.guests.filter((guest) => matchesFilters(guest, filters)),
   }))
-  await printGuests(cli, shown, options)
+  await printGuests(cli, filteredClusters, options)
   return 'ok'
 }
 
-type GuestsWithSummary = Guests & { readonly brief: GuestCountSummary }
+type GuestsWithSummary = GuestsResponse & { readonly brief: GuestCountSummary }
 
-async function fetchGuests(client: Client, only: string | undefined): Promise<Reply<readonly GuestsWithSummary[]>> {
-  const known = await client.call('clusters')
-  if (!known.ok) return known
-  const all = known.value.clusters
-  const { clustersNamed, noSuchCluster } = await import('../names.ts')
-  const wanted = clustersNamed(all, only)
-  if (wanted.length === 0) return noSuchCluster(all, only)
-  const replies = await Promise.all(wanted.map(({ name }) => client.call('guests', { cluster: name })))
+async function fetchGuests(
+  client: Client,
+  clusterName: string | undefined,
+): Promise<Reply<readonly GuestsWithSummary[]>> {
+  const clustersReply = await client.call('clusters')
+  if (!clustersReply.ok) return clustersReply
+  const allClusters = clustersReply.value.clusters
+  const { filterClustersByName, unknownClusterFailure } = await import('../names.ts')
+  const selectedClusters = filterClustersByName(allClusters, clusterName)
+  if (selectedClusters.length === 0) return unknownClusterFailure(allClusters, clusterName)
+  const replies = await Promise.all(selectedClusters.map(({ name }) => client.call('guests', { cluster: name })))
   const failed = replies.find((reply): reply is CliFailure => !reply.ok)
   return (
     failed ?? {
       ok: true,
       value: replies.flatMap((reply, index) => {
-        const brief = wanted[index]?.guests
+        const brief = selectedClusters[index]?.guests
         return reply.ok && brief !== undefined ? [{ ...reply.value, brief }] : []
       }),
     }
@@ -75,20 +78,20 @@ function matchesFilters(guest: Guest, { all, node, tag, down, json }: Options): 
   return (
     (all === true || json !== true || !guest.template) &&
     (node === undefined || guest.node === node) &&
-    (tag === undefined || guest.tags.some((each) => each.toLowerCase() === tag.toLowerCase())) &&
+    (tag === undefined || guest.tags.some((guestTag) => guestTag.toLowerCase() === tag.toLowerCase())) &&
     (down !== true || (!guest.template && guest.running !== true))
   )
 }
 
-async function printGuests({ terminal }: Cli, found: readonly GuestsWithSummary[], options: Options): Promise<void> {
+async function printGuests({ terminal }: Cli, clusters: readonly GuestsWithSummary[], options: Options): Promise<void> {
   const { json, node, tag, down } = options
-  const bare = found.map(({ brief: _, ...each }) => each)
+  const withoutSummaries = clusters.map(({ brief: _, ...cluster }) => cluster)
   if (json === true) {
-    terminal.out(JSON.stringify({ clusters: bare }, null, 2))
+    terminal.out(JSON.stringify({ clusters: withoutSummaries }, null, 2))
     return
   }
   const { renderGuests } = await import('../render/guests.ts')
-  const { canvasOf } = await import('../text/canvas.ts')
-  const isAll = node === undefined && tag === undefined && down !== true
-  terminal.out(renderGuests(isAll ? found : bare, canvasOf(terminal)))
+  const { createCanvas } = await import('../text/canvas.ts')
+  const isUnfiltered = node === undefined && tag === undefined && down !== true
+  terminal.out(renderGuests(isUnfiltered ? clusters : withoutSummaries, createCanvas(terminal)))
 }

@@ -13,8 +13,8 @@ export function healthCommand(cli: Cli): Command {
 type Options = { readonly json?: boolean; readonly answers?: boolean }
 
 async function showHealth(cli: Cli, options: Options): Promise<Exit> {
-  const { clientOf } = await import('../client.ts')
-  const found = await clientOf(cli)
+  const { resolveClient } = await import('../client.ts')
+  const found = await resolveClient(cli)
   if (!found.ok) return fail(cli, found)
   const reply = await found.client.call('health')
   if (!reply.ok) return fail(cli, reply)
@@ -25,12 +25,14 @@ async function showHealth(cli: Cli, options: Options): Promise<Exit> {
     cli.terminal.out(JSON.stringify(value, null, 2))
     return exit
   }
-  const { count, durationText } = await import('../../api/words/format.ts')
-  const last =
-    value.lastRound === undefined ? 'no probe round yet' : `last round ${durationText(value.lastRound.agoMs)} ago`
+  const { formatCount, formatDurationText } = await import('../../api/text/format.ts')
+  const lastRoundText =
+    value.lastRound === undefined ? 'no probe round yet' : `last round ${formatDurationText(value.lastRound.agoMs)} ago`
   const lag = `event loop lag ${Math.round(value.loopLagMs)} ms`
-  const words = healthy ? 'Healthy' : value.live ? 'Alive, not ready' : 'Unhealthy'
-  cli.terminal.out(`${words}: ${count(value.rounds, 'round')}, ${value.lateRounds} late; ${last}, ${lag}.`)
+  const statusLabel = healthy ? 'Healthy' : value.live ? 'Alive, not ready' : 'Unhealthy'
+  cli.terminal.out(
+    `${statusLabel}: ${formatCount(value.rounds, 'round')}, ${value.lateRounds} late; ${lastRoundText}, ${lag}.`,
+  )
   for (const reason of value.reasons) cli.terminal.out(`  ${reason}`)
   return exit
 }

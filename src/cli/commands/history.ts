@@ -59,7 +59,9 @@ function listMetrics({ terminal }: Cli, { json }: Options): Exit {
   if (json === true) terminal.out(JSON.stringify(Object.fromEntries(rows), null, 2))
   else {
     const width = Math.max(...rows.map(([name]) => name.length)) + 2
-    const lines = rows.map(([name, what]) => wrap(name.padEnd(width) + what, terminal.columns(), ' '.repeat(width)))
+    const lines = rows.map(([name, description]) =>
+      wrap(name.padEnd(width) + description, terminal.columns(), ' '.repeat(width)),
+    )
     terminal.out(lines.join('\n'))
   }
   terminal.err('`proxmox-watchdog history cpu pve2 --at "yesterday 15:00"` draws one of them.')
@@ -72,11 +74,11 @@ async function showMetricHistory(
   target: string | undefined,
   options: Options,
 ): Promise<Exit> {
-  const asked = parseTimeWindow(options, Date.now(), localCalendar)
-  if (!asked.ok) return fail(cli, { exit: 'usage', sentence: asked.sentence })
-  const { fromMs, toMs, atMs } = asked.window
-  const { clientOf } = await import('../client.ts')
-  const found = await clientOf(cli)
+  const parsedWindow = parseTimeWindow(options, Date.now(), localCalendar)
+  if (!parsedWindow.ok) return fail(cli, { exit: 'usage', sentence: parsedWindow.sentence })
+  const { fromMs, toMs, atMs } = parsedWindow.window
+  const { resolveClient } = await import('../client.ts')
+  const found = await resolveClient(cli)
   if (!found.ok) return fail(cli, found)
   const { canonicalName } = await import('../names.ts')
   const cluster = await canonicalName(found.client, 'cluster', options.cluster)
@@ -93,8 +95,8 @@ async function showMetricHistory(
     return 'ok'
   }
   const { renderHistory } = await import('../render/history.ts')
-  const { canvasOf } = await import('../text/canvas.ts')
+  const { createCanvas } = await import('../text/canvas.ts')
   const plain = options.ascii === true || !(await import('../text/canvas.ts')).supportsBlockCharacters(cli.env)
-  terminal.out(renderHistory(reply.value, { ...canvasOf(terminal), plain, atMs }))
+  terminal.out(renderHistory(reply.value, { ...createCanvas(terminal), plain, atMs }))
   return 'ok'
 }

@@ -12,10 +12,10 @@ type Options = {
   readonly json?: boolean
 }
 
-function collectHost(host: string, before?: readonly string[]): string[] {
+function collectHost(host: string, previous?: readonly string[]): string[] {
   if (/[/@]/.test(host) || !URL.canParse(`http://${host}`))
     throw new InvalidArgumentError('Expected HOST or HOST:PORT.')
-  return collectRepeatedOption(host, before)
+  return collectRepeatedOption(host, previous)
 }
 
 export function imagesCommand(cli: Cli): Command {
@@ -43,20 +43,20 @@ export function imagesCommand(cli: Cli): Command {
 }
 
 async function runImageCheck(cli: Cli, paths: readonly string[], options: Options): Promise<Exit> {
-  const absent = paths.find((path) => !existsSync(path))
-  if (absent !== undefined) return fail(cli, { exit: 'usage', sentence: `${absent} does not exist.` })
+  const missingPath = paths.find((path) => !existsSync(path))
+  if (missingPath !== undefined) return fail(cli, { exit: 'usage', sentence: `${missingPath} does not exist.` })
   const configured = await loadImageSettings(cli)
   if (!configured.ok) return fail(cli, configured)
-  const { runCheck } = await import('../../app/images/run-check.ts')
-  const { dockerLogins } = await import('../../clients/images/docker-logins.ts')
+  const { runImageCheck: runCheck } = await import('../../app/images/run-check.ts')
+  const { readDockerCredentials } = await import('../../clients/images/docker-logins.ts')
   const { interruptSignal } = await import('../interruption.ts')
   const { settings = { paths: ['.'], repositories: [], registries: [], ignore: [] } } = configured
   const sources = paths.length === 0 ? settings : { ...settings, paths, repositories: [] }
-  const plain = (options.plainHttp ?? []).map((registry) => ({ registry, url: `http://${registry}` }))
+  const plainHttpRegistries = (options.plainHttp ?? []).map((registry) => ({ registry, url: `http://${registry}` }))
   const signal = interruptSignal()
   const report = await runCheck(
     { ...sources, ignore: [...settings.ignore, ...(options.ignore ?? [])] },
-    { updates: options.updates === true, registries: [...dockerLogins(cli.env), ...plain] },
+    { updates: options.updates === true, registries: [...readDockerCredentials(cli.env), ...plainHttpRegistries] },
     signal,
   )
   if (signal.aborted) return 'interrupted'
@@ -64,8 +64,8 @@ async function runImageCheck(cli: Cli, paths: readonly string[], options: Option
   if (options.json === true) cli.terminal.out(JSON.stringify({ images, skipped, unread }, null, 2))
   else {
     const { renderImages } = await import('../render/images.ts')
-    const { canvasOf } = await import('../text/canvas.ts')
-    cli.terminal.raw(`${renderImages(report, options.all === true, canvasOf(cli.terminal))}\n`)
+    const { createCanvas } = await import('../text/canvas.ts')
+    cli.terminal.raw(`${renderImages(report, options.all === true, createCanvas(cli.terminal))}\n`)
   }
   if (images.some(({ state }) => state === 'missing')) return 'no'
   return unread.length > 0 || images.some(({ state }) => state === 'unknown') ? 'unavailable' : 'ok'
@@ -77,8 +77,8 @@ async function runImageCheck(cli: Cli, paths: readonly string[], options: Option
  */
 async function loadImageSettings(cli: Cli) {
   if (cli.globals().config === undefined) return { ok: true, settings: undefined } as const
-  const { configurationOf } = await import('../configuration.ts')
-  const loaded = configurationOf(cli)
+  const { loadCliConfiguration } = await import('../configuration.ts')
+  const loaded = loadCliConfiguration(cli)
   if (!loaded.ok) return loaded
   return { ok: true, settings: loaded.configuration.images } as const
 }

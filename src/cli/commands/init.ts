@@ -41,7 +41,7 @@ export function initCommand(cli: Cli): Command {
 
 async function writeInitialConfiguration(cli: Cli, address: string, options: Options): Promise<Exit> {
   const { existsSync } = await import('node:fs')
-  const { writeNewFile } = await import('../write-new.ts')
+  const { writeNewFile } = await import('../write-new-file.ts')
   // Check the output file before prompting for a password.
   if (options.output !== '-' && existsSync(options.output)) {
     return fail(cli, {
@@ -49,9 +49,12 @@ async function writeInitialConfiguration(cli: Cli, address: string, options: Opt
       sentence: `${options.output} already exists and will not be overwritten. Choose another file with --output.`,
     })
   }
-  const wrong = options.host.find((text) => !HOST_OPTION_PATTERN.test(text))
-  if (wrong !== undefined) {
-    return fail(cli, { exit: 'usage', sentence: `--host ${wrong}: expected ALIAS=ADDRESS or NAME=ADDRESS@OUTLET.` })
+  const invalidHostOption = options.host.find((text) => !HOST_OPTION_PATTERN.test(text))
+  if (invalidHostOption !== undefined) {
+    return fail(cli, {
+      exit: 'usage',
+      sentence: `--host ${invalidHostOption}: expected ALIAS=ADDRESS or NAME=ADDRESS@OUTLET.`,
+    })
   }
   const hosts = options.host.map(parseHost)
   const { macAddress } = await import('../../config/values.ts')
@@ -69,10 +72,10 @@ async function writeInitialConfiguration(cli: Cli, address: string, options: Opt
   const { renderInitialConfiguration } = await import('../../config/initial.ts')
   const { defaultGateway } = await import('../../app/default-gateway.ts')
   const { setup } = found
-  const { devicesFor, proposeOutlets } = await import('../setup/outlet-mapping.ts')
+  const { buildDeviceEntries, proposeOutlets } = await import('../setup/outlet-mapping.ts')
   const outlets = proposeOutlets(found, hosts)
   for (const host of hosts) warnIfHostUnmatched(cli, host, outlets)
-  const devices = devicesFor(found, outlets)
+  const devices = buildDeviceEntries(found, outlets)
   if (devices.length === 0) {
     const sentence =
       'Specify which switch powers which host with --host NAME=ADDRESS@OUTLET. `discover` lists the outlets.'
@@ -95,7 +98,7 @@ async function writeInitialConfiguration(cli: Cli, address: string, options: Opt
   cli.terminal.out(
     `Wrote ${options.output} in dry-run mode: the watchdog will monitor and report, but will not switch any outlets.`,
   )
-  if (setup.numbering !== undefined) cli.terminal.out(setup.numbering)
+  if (setup.outletNumberingHint !== undefined) cli.terminal.out(setup.outletNumberingHint)
   cli.terminal.out(
     `Complete the commented-out lines, then run: proxmox-watchdog config check --devices --config ${options.output}`,
   )
@@ -118,7 +121,8 @@ function parseHost(text: string): HostOption {
 function warnIfHostUnmatched(cli: Cli, { text, name, outlet }: HostOption, outlets: readonly InitialOutlet[]): void {
   if (outlets.some(({ host }) => host === name)) return
   const aliases = outlets.flatMap(({ alias }) => alias?.trim() || [])
-  const known = aliases.length === 0 ? 'the outlets have no names' : `available: ${aliases.join(', ')}`
-  const why = outlet === undefined ? `no outlet is called ${name} (${known})` : `there is no free outlet ${outlet}`
-  cli.terminal.err(`--host ${text}: ${why}. Add the host under \`hosts\` by hand.`)
+  const aliasHint = aliases.length === 0 ? 'the outlets have no names' : `available: ${aliases.join(', ')}`
+  const reason =
+    outlet === undefined ? `no outlet is called ${name} (${aliasHint})` : `there is no free outlet ${outlet}`
+  cli.terminal.err(`--host ${text}: ${reason}. Add the host under \`hosts\` by hand.`)
 }

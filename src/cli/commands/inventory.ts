@@ -14,11 +14,11 @@ export function inventoryCommand(cli: Cli): Command {
 }
 
 /** Prints the inventory for ansible-core's `script` plugin. `_meta` saves Ansible from making one call per host. */
-async function printInventory(cli: Cli, only: string | undefined): Promise<Exit> {
-  const { clientOf } = await import('../client.ts')
+async function printInventory(cli: Cli, hostName: string | undefined): Promise<Exit> {
+  const { resolveClient } = await import('../client.ts')
   // Use a simulated cluster only if `--lab` is given, because Ansible would connect to real machines that have the same
   // names as the simulated guests.
-  const found = await clientOf(cli, cli.globals().lab !== undefined)
+  const found = await resolveClient(cli, cli.globals().lab !== undefined)
   if (!found.ok) return fail(cli, found)
   const reply = await found.client.call('inventory', { timeoutMs: TIMEOUT_MS })
   if (!reply.ok) return fail(cli, reply)
@@ -32,9 +32,9 @@ async function printInventory(cli: Cli, only: string | undefined): Promise<Exit>
     }
   }
   const hostvars = Object.fromEntries(hosts.map(({ name, vars }) => [name, vars]))
-  const list = { all: { vars: { watchdog_socket: found.client.path } }, ...groups, _meta: { hostvars } }
-  const shown = only === undefined ? list : hosts.find(({ name }) => name === only)?.vars
-  if (shown === undefined) return fail(cli, { exit: 'no', sentence: `The inventory has no host called ${only}.` })
-  cli.terminal.out(JSON.stringify(shown, null, 2))
+  const inventory = { all: { vars: { watchdog_socket: found.client.path } }, ...groups, _meta: { hostvars } }
+  const output = hostName === undefined ? inventory : hosts.find(({ name }) => name === hostName)?.vars
+  if (output === undefined) return fail(cli, { exit: 'no', sentence: `The inventory has no host called ${hostName}.` })
+  cli.terminal.out(JSON.stringify(output, null, 2))
   return 'ok'
 }

@@ -1,5 +1,5 @@
 import { Argument, Command } from 'commander'
-import { numberArgument } from '../arguments.ts'
+import { createIntegerParser } from '../arguments.ts'
 import { type Cli, fail } from '../cli.ts'
 import type { Exit } from '../exit-codes.ts'
 
@@ -12,7 +12,7 @@ type LabRunOptions = {
 }
 
 const MAX_PACE = 60
-const HOST_FAULTS = {
+const HOST_FAULT_DESCRIPTIONS = {
   hang: 'hang a host’s kernel, so that the host draws power but does not respond',
   wedge: 'hang a host’s services while its kernel still responds',
   'cut-net': 'disconnect a host from the network',
@@ -49,20 +49,20 @@ export function labCommand(cli: Cli): Command {
       '\nSeveral labs can run at once; --lab 2 selects the second one.\n\nExamples:\n  proxmox-watchdog lab                      the tour\n  proxmox-watchdog lab --no-tour --pace 10\n  proxmox-watchdog lab hang pve2            from another terminal\n  proxmox-watchdog lab strip offline',
     )
     .action(async (options: LabRunOptions) => {
-      const stay = options.stay ?? (!options.tour || cli.terminal.canAsk)
+      const stay = options.stay ?? (!options.tour || cli.terminal.canPrompt)
       cli.end(await startLabRun(cli, { ...options, stay }))
     })
-  for (const [kind, description] of Object.entries(HOST_FAULTS)) {
+  for (const [kind, description] of Object.entries(HOST_FAULT_DESCRIPTIONS)) {
     lab.addCommand(
       new Command(kind)
         .description(description)
         .argument('<host>', '', lowerCaseName)
         .action(async (host: string) =>
-          cli.end(await sendToLab(cli, { kind: kind as keyof typeof HOST_FAULTS, host })),
+          cli.end(await sendToLab(cli, { kind: kind as keyof typeof HOST_FAULT_DESCRIPTIONS, host })),
         ),
     )
   }
-  const more = [
+  const commandFactories = [
     mainsCommand,
     batteryCommand,
     upsCommand,
@@ -84,7 +84,7 @@ export function labCommand(cli: Cli): Command {
     updatesCommand,
     hangRebootCommand,
   ]
-  for (const command of more) lab.addCommand(command(cli))
+  for (const command of commandFactories) lab.addCommand(command(cli))
   return lab
 }
 
@@ -92,8 +92,8 @@ function stripCommand(cli: Cli): Command {
   return new Command('strip')
     .description('disconnect or reconnect the power strip; its outlets keep their state')
     .addArgument(new Argument('<how>').choices(['offline', 'online']))
-    .action(async (how: 'offline' | 'online') =>
-      cli.end(await sendToLab(cli, { kind: `strip-${how}`, strip: 'strip' })),
+    .action(async (action: 'offline' | 'online') =>
+      cli.end(await sendToLab(cli, { kind: `strip-${action}`, strip: 'strip' })),
     )
 }
 
@@ -101,20 +101,20 @@ function gatewayCommand(cli: Cli): Command {
   return new Command('gateway')
     .description('take the network gateway down, or bring it back up')
     .addArgument(new Argument('<how>').choices(['down', 'up']))
-    .action(async (how: 'down' | 'up') => cli.end(await sendToLab(cli, { kind: `gateway-${how}` })))
+    .action(async (action: 'down' | 'up') => cli.end(await sendToLab(cli, { kind: `gateway-${action}` })))
 }
 
 function mainsCommand(cli: Cli): Command {
   return new Command('mains')
     .description('cut or restore mains power; the UPS lasts about half an hour')
     .addArgument(new Argument('<how>').choices(['off', 'on']))
-    .action(async (how: 'off' | 'on') => cli.end(await sendToLab(cli, { kind: `mains-${how}` })))
+    .action(async (action: 'off' | 'on') => cli.end(await sendToLab(cli, { kind: `mains-${action}` })))
 }
 
 function batteryCommand(cli: Cli): Command {
   return new Command('battery')
     .description('set the battery charge of the UPS')
-    .addArgument(new Argument('<percent>').argParser(numberArgument(0, 100)))
+    .addArgument(new Argument('<percent>').argParser(createIntegerParser(0, 100)))
     .action(async (percent: number) => cli.end(await sendToLab(cli, { kind: 'set-battery', ups: 'ups', percent })))
 }
 
@@ -124,8 +124,8 @@ function upsCommand(cli: Cli): Command {
   return new Command('ups')
     .description('make upsd stop responding, serve stale data, lose its driver, force a shutdown, or recover')
     .addArgument(new Argument('<how>', '`silent` is the former name of `no-reply`').choices(UPS_FAULTS))
-    .action(async (how: (typeof UPS_FAULTS)[number]) =>
-      cli.end(await sendToLab(cli, { kind: `ups-${how === 'no-reply' ? 'silent' : how}`, ups: 'ups' })),
+    .action(async (action: (typeof UPS_FAULTS)[number]) =>
+      cli.end(await sendToLab(cli, { kind: `ups-${action === 'no-reply' ? 'silent' : action}`, ups: 'ups' })),
     )
 }
 
@@ -133,14 +133,14 @@ function discordCommand(cli: Cli): Command {
   return new Command('discord')
     .description('take the notification channel down, rate-limit it, or bring it back up')
     .addArgument(new Argument('<how>').choices(['down', 'ratelimit', 'up']))
-    .action(async (how: 'down' | 'ratelimit' | 'up') => cli.end(await sendToLab(cli, { kind: `discord-${how}` })))
+    .action(async (action: 'down' | 'ratelimit' | 'up') => cli.end(await sendToLab(cli, { kind: `discord-${action}` })))
 }
 
 function qdeviceCommand(cli: Cli): Command {
   return new Command('qdevice')
     .description('take the cluster’s QDevice down, or bring it back up')
     .addArgument(new Argument('<how>').choices(['down', 'up']))
-    .action(async (how: 'down' | 'up') => cli.end(await sendToLab(cli, { kind: `qdevice-${how}` })))
+    .action(async (action: 'down' | 'up') => cli.end(await sendToLab(cli, { kind: `qdevice-${action}` })))
 }
 
 function storageCommand(cli: Cli): Command {
@@ -148,8 +148,8 @@ function storageCommand(cli: Cli): Command {
     .description('fill up a Proxmox storage, or free the space again')
     .argument('<storage>', 'local or nas', lowerCaseName)
     .addArgument(new Argument('<how>').choices(['full', 'freed']))
-    .action(async (storage: string, how: 'full' | 'freed') =>
-      cli.end(await sendToLab(cli, { kind: `storage-${how}`, storage })),
+    .action(async (storage: string, action: 'full' | 'freed') =>
+      cli.end(await sendToLab(cli, { kind: `storage-${action}`, storage })),
     )
 }
 
@@ -161,8 +161,10 @@ function diskCommand(cli: Cli): Command {
     .addArgument(new Argument('<how>').choices(['fail', 'errors', 'wear', 'replace']))
     .addArgument(nodeArgument())
     .argument('[disk]', 'sda, sdb or nvme0n1 (default: sdb, or nvme0n1 for wear)', lowerCaseName)
-    .action(async (how: 'fail' | 'errors' | 'wear' | 'replace', host: string, disk?: string) =>
-      cli.end(await sendToLab(cli, { kind: `disk-${how}`, host, disk: disk ?? (how === 'wear' ? 'nvme0n1' : 'sdb') })),
+    .action(async (action: 'fail' | 'errors' | 'wear' | 'replace', host: string, disk?: string) =>
+      cli.end(
+        await sendToLab(cli, { kind: `disk-${action}`, host, disk: disk ?? (action === 'wear' ? 'nvme0n1' : 'sdb') }),
+      ),
     )
 }
 
@@ -174,9 +176,13 @@ function poolCommand(cli: Cli): Command {
     .addArgument(new Argument('<how>').choices(POOL_FAULTS))
     .addArgument(nodeArgument())
     .argument('[pool]', 'tank (ZFS) or data (LVM-thin) (default: tank, or data for metadata-full)', lowerCaseName)
-    .action(async (how: (typeof POOL_FAULTS)[number], host: string, pool?: string) =>
+    .action(async (action: (typeof POOL_FAULTS)[number], host: string, pool?: string) =>
       cli.end(
-        await sendToLab(cli, { kind: `pool-${how}`, host, pool: pool ?? (how === 'metadata-full' ? 'data' : 'tank') }),
+        await sendToLab(cli, {
+          kind: `pool-${action}`,
+          host,
+          pool: pool ?? (action === 'metadata-full' ? 'data' : 'tank'),
+        }),
       ),
     )
 }
@@ -185,7 +191,9 @@ function cephCommand(cli: Cli): Command {
   return new Command('ceph')
     .description('make Ceph report a warning or an error, mute that check, or make Ceph healthy')
     .addArgument(new Argument('<how>').choices(['warn', 'error', 'mute', 'ok']))
-    .action(async (how: 'warn' | 'error' | 'mute' | 'ok') => cli.end(await sendToLab(cli, { kind: `ceph-${how}` })))
+    .action(async (action: 'warn' | 'error' | 'mute' | 'ok') =>
+      cli.end(await sendToLab(cli, { kind: `ceph-${action}` })),
+    )
 }
 
 function serviceCommand(cli: Cli): Command {
@@ -194,8 +202,8 @@ function serviceCommand(cli: Cli): Command {
     .addArgument(new Argument('<how>').choices(['stop', 'start']))
     .addArgument(nodeArgument())
     .argument('[service]', '', lowerCaseName, 'pvescheduler')
-    .action(async (how: 'stop' | 'start', host: string, service: string) =>
-      cli.end(await sendToLab(cli, { kind: `service-${how}`, host, service })),
+    .action(async (action: 'stop' | 'start', host: string, service: string) =>
+      cli.end(await sendToLab(cli, { kind: `service-${action}`, host, service })),
     )
 }
 
@@ -204,8 +212,8 @@ function memoryCommand(cli: Cli): Command {
     .description('use up a node’s memory, or free it again')
     .addArgument(new Argument('<how>').choices(['full', 'freed']))
     .addArgument(nodeArgument())
-    .action(async (how: 'full' | 'freed', host: string) =>
-      cli.end(await sendToLab(cli, { kind: `memory-${how}`, host })),
+    .action(async (action: 'full' | 'freed', host: string) =>
+      cli.end(await sendToLab(cli, { kind: `memory-${action}`, host })),
     )
 }
 
@@ -214,7 +222,9 @@ function rootDiskCommand(cli: Cli): Command {
     .description('fill up a node’s root disk, or free it again')
     .addArgument(new Argument('<how>').choices(['full', 'freed']))
     .addArgument(nodeArgument())
-    .action(async (how: 'full' | 'freed', host: string) => cli.end(await sendToLab(cli, { kind: `root-${how}`, host })))
+    .action(async (action: 'full' | 'freed', host: string) =>
+      cli.end(await sendToLab(cli, { kind: `root-${action}`, host })),
+    )
 }
 
 function linkCommand(cli: Cli): Command {
@@ -222,8 +232,8 @@ function linkCommand(cli: Cli): Command {
     .description('take a node’s second corosync link down, make it flap, or bring it back up')
     .addArgument(new Argument('<how>').choices(['down', 'flap', 'up']))
     .addArgument(nodeArgument())
-    .action(async (how: 'down' | 'flap' | 'up', host: string) =>
-      cli.end(await sendToLab(cli, { kind: `link-${how}`, host })),
+    .action(async (action: 'down' | 'flap' | 'up', host: string) =>
+      cli.end(await sendToLab(cli, { kind: `link-${action}`, host })),
     )
 }
 
@@ -234,9 +244,10 @@ function guestCommand(cli: Cli): Command {
     .description('stop, start, hang, freeze or resume a guest, kill it for lack of memory, or fill its disk')
     .argument('<guest>', 'the name or ID of the guest', lowerCaseName)
     .addArgument(new Argument('<how>', '`freeze` simulates an I/O error').choices(GUEST_FAULTS))
-    .action(async (guest: string, how: (typeof GUEST_FAULTS)[number]) => {
-      if (how !== 'freeze' && how !== 'pause') return cli.end(await sendToLab(cli, { kind: `guest-${how}`, guest }))
-      cli.end(await sendToLab(cli, { kind: 'guest-freeze', guest, state: how === 'pause' ? 'paused' : 'io-error' }))
+    .action(async (guest: string, action: (typeof GUEST_FAULTS)[number]) => {
+      if (action !== 'freeze' && action !== 'pause')
+        return cli.end(await sendToLab(cli, { kind: `guest-${action}`, guest }))
+      cli.end(await sendToLab(cli, { kind: 'guest-freeze', guest, state: action === 'pause' ? 'paused' : 'io-error' }))
     })
 }
 
@@ -246,7 +257,9 @@ function backupCommand(cli: Cli): Command {
   return new Command('backup')
     .description('make backups fail, hang, run every five minutes, miss their schedule, omit a guest, or succeed')
     .addArgument(new Argument('<how>').choices(BACKUP_FAULTS))
-    .action(async (how: (typeof BACKUP_FAULTS)[number]) => cli.end(await sendToLab(cli, { kind: `backup-${how}` })))
+    .action(async (action: (typeof BACKUP_FAULTS)[number]) =>
+      cli.end(await sendToLab(cli, { kind: `backup-${action}` })),
+    )
 }
 
 const PBS_FAULTS = ['verify-fail', 'sync-fail', 'stall', 'lose-snapshots', 'full', 'maintenance', 'off', 'ok'] as const
@@ -285,9 +298,9 @@ export async function startLabRun(cli: Cli, options: LabRunOptions): Promise<Exi
     })
   }
   const { runLab } = await import('../../app/lab/run-lab.ts')
-  const { painter } = await import('../text/paint.ts')
+  const { createPainter } = await import('../text/paint.ts')
   const { terminal, env } = cli
-  const end = await runLab({
+  const result = await runLab({
     env,
     pace,
     strip,
@@ -295,11 +308,11 @@ export async function startLabRun(cli: Cli, options: LabRunOptions): Promise<Exi
     tour: options.tour,
     stay: options.stay === true,
     write: (text) => terminal.raw(text),
-    paint: painter(terminal.colour),
+    paint: createPainter(terminal.colour),
     columns: terminal.columns(),
   })
-  if (end.ok) return 'ok'
-  return fail(cli, { exit: end.code === 'tour-failed' ? 'software' : 'unavailable', sentence: end.sentence })
+  if (result.ok) return 'ok'
+  return fail(cli, { exit: result.code === 'tour-failed' ? 'software' : 'unavailable', sentence: result.sentence })
 }
 
 async function sendToLab(
@@ -307,17 +320,17 @@ async function sendToLab(
   action: Parameters<typeof import('../../app/lab/lab-control.ts').sendLabCommand>[1],
 ): Promise<Exit> {
   const { sendLabCommand } = await import('../../app/lab/lab-control.ts')
-  const { selectLab } = await import('../chosen-lab.ts')
+  const { selectLab } = await import('../select-lab.ts')
   const found = await selectLab(cli, ({ socket }) => socket)
   if (!found.ok) return fail(cli, found)
-  const answer = await sendLabCommand(found.paths.socket, action)
-  if (answer === 'unavailable') {
+  const reply = await sendLabCommand(found.paths.socket, action)
+  if (reply === 'unavailable') {
     return fail(cli, {
       exit: 'unavailable',
       sentence: 'The lab has just exited. Start a new one in another terminal: proxmox-watchdog lab.',
     })
   }
-  if (!answer.ok) return fail(cli, { exit: 'no', sentence: answer.sentence })
-  cli.terminal.out(answer.sentence)
+  if (!reply.ok) return fail(cli, { exit: 'no', sentence: reply.sentence })
+  cli.terminal.out(reply.sentence)
   return 'ok'
 }

@@ -1,5 +1,5 @@
 import { Command } from 'commander'
-import { durationOf } from '../arguments.ts'
+import { parseDurationOption } from '../arguments.ts'
 import { type Cli, fail } from '../cli.ts'
 import type { Exit } from '../exit-codes.ts'
 import { sendOrder } from '../orders.ts'
@@ -25,7 +25,7 @@ async function setMaintenance(cli: Cli, host: string, options: Options): Promise
     return fail(cli, { exit: 'usage', sentence: 'Specify either a duration (--for 2h) or --end.' })
   }
   if (options.for === undefined) return sendOrder(cli, { order: 'maintenance-end', host })
-  const lasting = await durationOf('--for', options.for)
-  if (!lasting.ok) return fail(cli, lasting)
-  return sendOrder(cli, { order: 'maintenance', host, forMs: lasting.ms, reason: options.reason })
+  const duration = await parseDurationOption('--for', options.for)
+  if (!duration.ok) return fail(cli, duration)
+  return sendOrder(cli, { order: 'maintenance', host, forMs: duration.ms, reason: options.reason })
 }

@@ -1,6 +1,6 @@
 import { Command } from 'commander'
 import type { Failure, Result } from '../../core/result.ts'
-import { durationOf } from '../arguments.ts'
+import { parseDurationOption } from '../arguments.ts'
 import { type Cli, fail } from '../cli.ts'
 import type { Client } from '../client.ts'
 import type { Exit } from '../exit-codes.ts'
@@ -53,12 +53,12 @@ export function nodeWatchdogCommand(cli: Cli): Command {
   return command
 }
 
-async function showWatchdogStatus(cli: Cli, given: string, options: StatusOptions): Promise<Exit> {
-  const { clientOf } = await import('../client.ts')
-  const found = await clientOf(cli)
+async function showWatchdogStatus(cli: Cli, nodeName: string, options: StatusOptions): Promise<Exit> {
+  const { resolveClient } = await import('../client.ts')
+  const found = await resolveClient(cli)
   if (!found.ok) return fail(cli, found)
   const { canonicalName } = await import('../names.ts')
-  const node = await canonicalName(found.client, 'node', given)
+  const node = await canonicalName(found.client, 'node', nodeName)
   const cluster = await canonicalName(found.client, 'cluster', options.cluster)
   const reply = await found.client.call('nodeWatchdog', { node, query: { cluster }, timeoutMs: TIMEOUT_MS })
   if (!reply.ok) return fail(cli, reply)
@@ -67,8 +67,8 @@ async function showWatchdogStatus(cli: Cli, given: string, options: StatusOption
     return 'ok'
   }
   const { renderNodeWatchdog } = await import('../render/node-watchdog.ts')
-  const { canvasOf } = await import('../text/canvas.ts')
-  cli.terminal.out(renderNodeWatchdog(reply.value, canvasOf(cli.terminal)))
+  const { createCanvas } = await import('../text/canvas.ts')
+  cli.terminal.out(renderNodeWatchdog(reply.value, createCanvas(cli.terminal)))
   return 'ok'
 }
 
@@ -80,29 +80,29 @@ async function disarmWatchdog(cli: Cli, node: string, options: DisarmOptions): P
   if (mode !== 'freeze' && mode !== 'ignore') {
     return fail(cli, { exit: 'usage', sentence: '--mode must be freeze or ignore.' })
   }
-  const lasting = options.for === undefined ? undefined : await durationOf('--for', options.for)
-  if (lasting?.ok === false) return fail(cli, lasting)
+  const duration = options.for === undefined ? undefined : await parseDurationOption('--for', options.for)
+  if (duration?.ok === false) return fail(cli, duration)
   const { confirm } = await import('../confirm.ts')
-  const { disarmWarning } = await import('../../api/words/actions.ts')
-  const agreed = await confirm(cli, disarmWarning(node, forGood), options.yes === true)
-  if (!agreed.ok) return fail(cli, agreed)
-  return sendRequestAndShowProgress(cli, { node, cluster }, 'disarmed', async (client, by, named) => {
+  const { formatDisarmWarning } = await import('../../api/text/actions.ts')
+  const confirmation = await confirm(cli, formatDisarmWarning(node, forGood), options.yes === true)
+  if (!confirmation.ok) return fail(cli, confirmation)
+  return sendRequestAndShowProgress(cli, { node, cluster }, 'disarmed', async (client, by, target) => {
     const body = {
       by,
       mode,
       acceptsQuorumLoss: options.acceptQuorumLoss === true,
-      cluster: named.cluster,
+      cluster: target.cluster,
       reason,
-      forMs: lasting?.ms,
+      forMs: duration?.ms,
     }
-    return client.call('disarmNodeWatchdog', { node: named.node, body, timeoutMs: TIMEOUT_MS })
+    return client.call('disarmNodeWatchdog', { node: target.node, body, timeoutMs: TIMEOUT_MS })
   })
 }
 
 async function armWatchdog(cli: Cli, node: string, cluster: string | undefined): Promise<Exit> {
-  return sendRequestAndShowProgress(cli, { node, cluster }, 'armed', async (client, by, named) => {
-    const body = { by, cluster: named.cluster }
-    return client.call('armNodeWatchdog', { node: named.node, body, timeoutMs: TIMEOUT_MS })
+  return sendRequestAndShowProgress(cli, { node, cluster }, 'armed', async (client, by, target) => {
+    const body = { by, cluster: target.cluster }
+    return client.call('armNodeWatchdog', { node: target.node, body, timeoutMs: TIMEOUT_MS })
   })
 }
 
@@ -112,30 +112,30 @@ type RequestResult = { readonly ok: boolean; readonly code: string; readonly sen
 type SendRequest = (
   client: Client,
   by: string,
-  named: NodeTarget,
+  target: NodeTarget,
 ) => Promise<Result<{ value: RequestResult }, Failure<{ exit: Exit }>>>
 
 async function sendRequestAndShowProgress(
   cli: Cli,
-  given: NodeTarget,
+  requestedTarget: NodeTarget,
   goal: 'armed' | 'disarmed',
-  give: SendRequest,
+  send: SendRequest,
 ): Promise<Exit> {
-  const { clientOf } = await import('../client.ts')
+  const { resolveClient } = await import('../client.ts')
   const { requesterName } = await import('../orders.ts')
-  const found = await clientOf(cli)
+  const found = await resolveClient(cli)
   if (!found.ok) return fail(cli, found)
   const { canonicalName } = await import('../names.ts')
-  const named = {
-    node: await canonicalName(found.client, 'node', given.node),
-    cluster: await canonicalName(found.client, 'cluster', given.cluster),
+  const target = {
+    node: await canonicalName(found.client, 'node', requestedTarget.node),
+    cluster: await canonicalName(found.client, 'cluster', requestedTarget.cluster),
   }
-  const reply = await give(found.client, requesterName(cli.env), named)
+  const reply = await send(found.client, requesterName(cli.env), target)
   if (!reply.ok) return fail(cli, reply)
   const { ok, code, sentence } = reply.value
   if (!ok) return fail(cli, { exit: 'no', sentence: `Refused: ${sentence}` })
   cli.terminal.out(sentence)
   if (code.startsWith('nothing-')) return 'ok'
   const { followNodeWatchdog } = await import('../follow-node-watchdog.ts')
-  return followNodeWatchdog(cli, found.client, { node: named.node, goal, cluster: named.cluster })
+  return followNodeWatchdog(cli, found.client, { node: target.node, goal, cluster: target.cluster })
 }

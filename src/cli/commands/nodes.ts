@@ -15,10 +15,10 @@ export function nodesCommand(cli: Cli): Command {
       'after',
       '\nThese commands use SSH and need no running watchdog.\n\nExamples:\n  proxmox-watchdog nodes install --all\n  proxmox-watchdog nodes status pve2',
     )
-  const command = (name: string, description: string) =>
+  const addSubcommand = (name: string, description: string) =>
     nodes.command(name).description(description).argument('[node...]', 'host names').option('--all', 'every node')
   for (const [verb, description] of PACKAGE_SUBCOMMANDS) {
-    command(verb, description)
+    addSubcommand(verb, description)
       .option('--dry-run', 'only show the diff')
       .option('-y, --yes', 'do not ask for confirmation')
       .action(async (names: string[], options: NodesOptions) => {
@@ -26,7 +26,7 @@ export function nodesCommand(cli: Cli): Command {
         cli.end(await changeNodes(cli, verb, names, options))
       })
   }
-  command(
+  addSubcommand(
     'status',
     'show the status of each package component, by default on every node; exits with 0 if all are healthy',
   )

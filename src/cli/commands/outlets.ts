@@ -3,7 +3,7 @@ import { rejectUnknownSubcommands } from '../arguments.ts'
 import type { Cli } from '../cli.ts'
 import type { SwitchOptions } from '../outlets/outlets.ts'
 import type { SwitchAction } from '../outlets/progress.ts'
-import type { ProveOptions } from '../outlets/prove.ts'
+import type { OutletVerifyOptions } from '../outlets/verify.ts'
 
 const TARGET_ARGUMENT_HELP = 'a host, or DEVICE/OUTLET'
 const EXAMPLES = `
@@ -48,20 +48,20 @@ export function outletsCommand(cli: Cli): Command {
   return outlets
 }
 
-function addSwitchCommand(cli: Cli, outlets: Command, wanted: SwitchAction, description: string): Command {
+function addSwitchCommand(cli: Cli, outlets: Command, action: SwitchAction, description: string): Command {
   return outlets
-    .command(wanted)
+    .command(action)
     .description(description)
-    .argument('<target>', wanted === 'verify' ? 'a host' : TARGET_ARGUMENT_HELP)
+    .argument('<target>', action === 'verify' ? 'a host' : TARGET_ARGUMENT_HELP)
     .option('-y, --yes', 'do not ask for confirmation')
     .option('--protected', 'allow switching a protected outlet')
     .option('--reason <text>', 'the reason to record in the event history', 'by hand')
-    .action(async (target: string, options: SwitchOptions & ProveOptions) => {
+    .action(async (target: string, options: SwitchOptions & OutletVerifyOptions) => {
       if (options.drain || options.byLoad || options.acceptRisk || options.plan || options.wait === false) {
-        const { proveHost } = await import('../outlets/prove.ts')
-        return cli.end(await proveHost(cli, target, options))
+        const { runOutletVerification } = await import('../outlets/verify.ts')
+        return cli.end(await runOutletVerification(cli, target, options))
       }
       const { switchOutlet } = await import('../outlets/outlets.ts')
-      cli.end(await switchOutlet(cli, wanted, target, options))
+      cli.end(await switchOutlet(cli, action, target, options))
     })
 }

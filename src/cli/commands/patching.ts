@@ -25,23 +25,23 @@ export function patchingCommand(cli: Cli): Command {
   return command
 }
 
-async function showPatchRuns(cli: Cli, what: 'status' | 'history', { json }: Options): Promise<Exit> {
-  const { clientOf } = await import('../client.ts')
-  const found = await clientOf(cli)
+async function showPatchRuns(cli: Cli, view: 'status' | 'history', { json }: Options): Promise<Exit> {
+  const { resolveClient } = await import('../client.ts')
+  const found = await resolveClient(cli)
   const reply = found.ok ? await found.client.call('patching') : found
   if (!reply.ok) return fail(cli, reply)
-  const runs = what === 'status' ? reply.value.runs.slice(0, 1) : reply.value.runs
+  const runs = view === 'status' ? reply.value.runs.slice(0, 1) : reply.value.runs
   const { renderPatchRun, renderPatchRuns } = await import('../render/patching.ts')
-  const { canvasOf } = await import('../text/canvas.ts')
-  const canvas = canvasOf(cli.terminal)
+  const { createCanvas } = await import('../text/canvas.ts')
+  const canvas = createCanvas(cli.terminal)
   if (json === true) cli.terminal.out(JSON.stringify({ runs }, null, 2))
-  else cli.terminal.out(what === 'status' ? renderPatchRun(runs[0], canvas) : renderPatchRuns(runs, canvas))
+  else cli.terminal.out(view === 'status' ? renderPatchRun(runs[0], canvas) : renderPatchRuns(runs, canvas))
   return 'ok'
 }
 
 async function markRunFailed(cli: Cli, run: string, error: string): Promise<Exit> {
-  const { clientOf } = await import('../client.ts')
-  const found = await clientOf(cli, false)
+  const { resolveClient } = await import('../client.ts')
+  const found = await resolveClient(cli, false)
   const reply = found.ok ? await found.client.call('reportPatching', { body: { run, ended: true, error } }) : found
   if (!reply.ok) return fail(cli, reply)
   cli.terminal.out(reply.value.sentence)

@@ -1,5 +1,5 @@
 import { Command } from 'commander'
-import { durationOf } from '../arguments.ts'
+import { parseDurationOption } from '../arguments.ts'
 import { type Cli, fail } from '../cli.ts'
 import type { Exit } from '../exit-codes.ts'
 import { sendOrder } from '../orders.ts'
@@ -20,7 +20,7 @@ export function pauseCommand(cli: Cli): Command {
 }
 
 async function pausePowerCycles(cli: Cli, host: string | undefined, options: Options): Promise<Exit> {
-  const lasting = options.for === undefined ? undefined : await durationOf('--for', options.for)
-  if (lasting?.ok === false) return fail(cli, lasting)
-  return sendOrder(cli, { order: 'pause', target: host ?? '*', reason: options.reason, forMs: lasting?.ms })
+  const duration = options.for === undefined ? undefined : await parseDurationOption('--for', options.for)
+  if (duration?.ok === false) return fail(cli, duration)
+  return sendOrder(cli, { order: 'pause', target: host ?? '*', reason: options.reason, forMs: duration?.ms })
 }

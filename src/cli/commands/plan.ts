@@ -15,16 +15,16 @@ export function planCommand(cli: Cli): Command {
 }
 
 async function showPlan(cli: Cli, file: string, { json }: { readonly json?: boolean }): Promise<Exit> {
-  const { parseSituation } = await import('../../api/situation.ts')
+  const { parseStateSnapshot } = await import('../../api/state-snapshot.ts')
   const { previewNextDecision } = await import('../../core/plan/plan.ts')
-  const read = await readJson(file)
-  if ('sentence' in read) return fail(cli, { exit: 'no', sentence: read.sentence })
-  const parsed = parseSituation(read.value)
+  const input = await readJson(file)
+  if ('sentence' in input) return fail(cli, { exit: 'no', sentence: input.sentence })
+  const parsed = parseStateSnapshot(input.value)
   if (!parsed.ok) {
     const sentence = `${file} is not a state export from this version of the watchdog:\n  ${parsed.sentences.join('\n  ')}`
     return fail(cli, { exit: 'no', sentence })
   }
-  const result = previewNextDecision(parsed.situation)
+  const result = previewNextDecision(parsed.snapshot)
   if (json === true) {
     const { withBothNames } = await import('../../api/former-names.ts')
     // The events have both names in either list, as they do in the event stream.
@@ -33,14 +33,14 @@ async function showPlan(cli: Cli, file: string, { json }: { readonly json?: bool
     return 'ok'
   }
   const { renderPlan } = await import('../render/plan.ts')
-  const { canvasOf } = await import('../text/canvas.ts')
-  cli.terminal.out(renderPlan(result, canvasOf(cli.terminal)))
+  const { createCanvas } = await import('../text/canvas.ts')
+  cli.terminal.out(renderPlan(result, createCanvas(cli.terminal)))
   return 'ok'
 }
 
 async function readJson(file: string): Promise<{ readonly value: unknown } | { readonly sentence: string }> {
   const { readFileSync } = await import('node:fs')
-  const { decodeText } = await import('../../config/saved-text.ts')
+  const { decodeText } = await import('../../config/text-encoding.ts')
   let text: string
   try {
     text = decodeText(readFileSync(file === '-' ? 0 : file))

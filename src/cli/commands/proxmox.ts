@@ -41,7 +41,7 @@ export function proxmoxCommand(cli: Cli): Command {
 }
 
 async function printRoleCommands(cli: Cli, options: RoleOptions): Promise<Exit> {
-  const { isTokenName, isUserName, roleCommands } = await import('../../core/audit/access/role-commands.ts')
+  const { isTokenName, isUserName, buildRoleCommands } = await import('../../core/audit/access/role-commands.ts')
   const { user, token, pve } = options
   if (!isUserName(user)) {
     return fail(cli, { exit: 'usage', sentence: `${user} is not a Proxmox user name, such as watchdog@pve.` })
@@ -52,26 +52,27 @@ async function printRoleCommands(cli: Cli, options: RoleOptions): Promise<Exit> 
   if (!(major >= 7)) return fail(cli, { exit: 'usage', sentence: 'Proxmox VE 7, 8 and 9 are supported.' })
   const features = await selectFeatures(cli, options.features)
   if (!features.ok) return fail(cli, { exit: 'usage', sentence: features.sentence })
-  const commands = roleCommands({ features: features.list, user, major, ...(token === false ? {} : { token }) })
+  const commands = buildRoleCommands({ features: features.list, user, major, ...(token === false ? {} : { token }) })
   // The commands are printed without wrapping, so that they can be copied and run.
   cli.terminal.raw(`${commands.join('\n')}\n`)
   return 'ok'
 }
 
-async function selectFeatures(cli: Cli, given: string | undefined) {
+async function selectFeatures(cli: Cli, featuresOption: string | undefined) {
   const { isFeature, PROXMOX_FEATURES } = await import('../../core/audit/access/features.ts')
-  const among = (names: readonly string[]) => ({
+  const toSelection = (names: readonly string[]) => ({
     ok: true as const,
     // The `views` feature (read access) is always included, because every other feature depends on it.
-    list: PROXMOX_FEATURES.filter((each) => each === 'views' || names.includes(each)),
+    list: PROXMOX_FEATURES.filter((name) => name === 'views' || names.includes(name)),
   })
   // These features allow reading files and running commands as root in VMs, so `--features all` does not include them.
-  const inGuests = ['guest-resets', 'guest-watchdog']
-  if (given === 'all') return among(PROXMOX_FEATURES.filter((feature) => !inGuests.includes(feature)))
-  if (given === undefined) return among(await configuredFeatures(cli))
-  const names = given.split(',').map((each) => each.trim())
-  const unknown = names.find((each) => !isFeature(each))
-  if (unknown === undefined) return among(names)
+  const guestRootFeatures = ['guest-resets', 'guest-watchdog']
+  if (featuresOption === 'all')
+    return toSelection(PROXMOX_FEATURES.filter((feature) => !guestRootFeatures.includes(feature)))
+  if (featuresOption === undefined) return toSelection(await loadConfiguredFeatures(cli))
+  const names = featuresOption.split(',').map((name) => name.trim())
+  const unknown = names.find((name) => !isFeature(name))
+  if (unknown === undefined) return toSelection(names)
   const sentence = `Unknown feature ${unknown}. Valid features are ${PROXMOX_FEATURES.join(', ')}, and all.`
   return { ok: false as const, sentence }
 }
@@ -80,22 +81,22 @@ async function selectFeatures(cli: Cli, given: string | undefined) {
  * Returns the features that the configuration needs. A missing or invalid configuration yields the defaults, since the
  * role is often created first.
  */
-async function configuredFeatures(cli: Cli): Promise<readonly string[]> {
-  const { configurationOf } = await import('../configuration.ts')
-  const { configuredClusters } = await import('../../app/proxmox/configured.ts')
-  const loaded = configurationOf(cli)
-  const features = loaded.ok ? configuredClusters(loaded.configuration).flatMap((each) => each.features) : []
+async function loadConfiguredFeatures(cli: Cli): Promise<readonly string[]> {
+  const { loadCliConfiguration } = await import('../configuration.ts')
+  const { configuredClusters } = await import('../../app/proxmox/configured-clusters.ts')
+  const loaded = loadCliConfiguration(cli)
+  const features = loaded.ok ? configuredClusters(loaded.configuration).flatMap((cluster) => cluster.features) : []
   return features.length > 0 ? features : ['views', 'agent', 'journals']
 }
 
 async function checkProxmoxAccess(cli: Cli, options: { readonly json?: boolean }): Promise<Exit> {
-  const { configurationOf } = await import('../configuration.ts')
-  const loaded = configurationOf(cli)
+  const { loadCliConfiguration } = await import('../configuration.ts')
+  const loaded = loadCliConfiguration(cli)
   if (!loaded.ok) return fail(cli, loaded)
-  const { configuredClusters } = await import('../../app/proxmox/configured.ts')
-  const configured = configuredClusters(loaded.configuration)
+  const { configuredClusters } = await import('../../app/proxmox/configured-clusters.ts')
+  const clusterConfigs = configuredClusters(loaded.configuration)
   const { pbs } = loaded.configuration
-  if (configured.length === 0 && pbs.length === 0) {
+  if (clusterConfigs.length === 0 && pbs.length === 0) {
     const sentence =
       'No Proxmox cluster is configured: `proxmox-watchdog proxmox role` prints the commands that create a token for one.'
     return fail(cli, { exit: 'configuration', sentence })
@@ -105,21 +106,21 @@ async function checkProxmoxAccess(cli: Cli, options: { readonly json?: boolean }
   const { SystemClock } = await import('../../app/system-clock.ts')
   const clock = new SystemClock()
   const [clusters, servers] = await Promise.all([
-    Promise.all(configured.map((each) => checkCluster(each, clock))),
-    Promise.all(pbs.map((each) => checkBackupServer(each, clock))),
+    Promise.all(clusterConfigs.map((target) => checkCluster(target, clock))),
+    Promise.all(pbs.map((target) => checkBackupServer(target, clock))),
   ])
-  const ok = [...clusters, ...servers].every((each) => each.ok)
+  const ok = [...clusters, ...servers].every((target) => target.ok)
   if (options.json === true) {
     cli.terminal.out(JSON.stringify({ ok, clusters, ...(servers.length > 0 && { backupServers: servers }) }, null, 2))
   } else {
     const { renderBackupServerCheck, renderProxmoxCheck } = await import('../render/proxmox.ts')
-    const { canvasOf } = await import('../text/canvas.ts')
-    const canvas = canvasOf(cli.terminal)
-    const parts = [
-      ...clusters.map((each) => renderProxmoxCheck(each, canvas)),
-      ...servers.map((each) => renderBackupServerCheck(each, canvas)),
+    const { createCanvas } = await import('../text/canvas.ts')
+    const canvas = createCanvas(cli.terminal)
+    const sections = [
+      ...clusters.map((target) => renderProxmoxCheck(target, canvas)),
+      ...servers.map((target) => renderBackupServerCheck(target, canvas)),
     ]
-    cli.terminal.out(parts.join('\n\n'))
+    cli.terminal.out(sections.join('\n\n'))
   }
   return ok ? 'ok' : 'no'
 }

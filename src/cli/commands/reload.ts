@@ -11,8 +11,8 @@ export function reloadCommand(cli: Cli): Command {
 }
 
 async function reload(cli: Cli): Promise<Exit> {
-  const { clientOf } = await import('../client.ts')
-  const found = await clientOf(cli)
+  const { resolveClient } = await import('../client.ts')
+  const found = await resolveClient(cli)
   if (!found.ok) return fail(cli, found)
   const reply = await found.client.call('reload')
   if (!reply.ok) return fail(cli, reply)

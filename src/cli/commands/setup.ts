@@ -1,7 +1,7 @@
 import { Argument, Command } from 'commander'
-import { collectRepeatedOption, numberArgument } from '../arguments.ts'
+import { collectRepeatedOption, createIntegerParser } from '../arguments.ts'
 import type { Cli } from '../cli.ts'
-import { type SetupOptions, STEPS, type Step } from '../setup/options.ts'
+import { SETUP_STEPS, type SetupOptions, type SetupStep } from '../setup/options.ts'
 import { addDeviceOptions } from './discover.ts'
 
 const EPILOGUE = `
@@ -13,10 +13,12 @@ Examples:
   sudo proxmox-watchdog setup --address 192.168.1.105 --fingerprint AB:CD:... --token-file token --channel-file webhook --skip page --yes`
 
 export function setupCommand(cli: Cli): Command {
-  const port = numberArgument(1, 65_535)
+  const port = createIntegerParser(1, 65_535)
   const setup = new Command('setup')
     .description('set up the watchdog by answering questions, or repeat one step')
-    .addArgument(new Argument('[step]', 'the step to repeat; `act` turns off dry-run mode').choices([...STEPS, 'act']))
+    .addArgument(
+      new Argument('[step]', 'the step to repeat; `act` turns off dry-run mode').choices([...SETUP_STEPS, 'act']),
+    )
     .option('--skip <steps>', 'the steps to skip, separated by commas')
     .option('-y, --yes', 'write the changes without asking, and accept outlets that are named after their hosts')
     .option('--no-start', 'do not start or reload the watchdog')
@@ -78,9 +80,11 @@ export function setupCommand(cli: Cli): Command {
     .option('--listen <who>', 'where the web page listens: local, network, or one of this machine’s addresses')
     .option('--page-port <port>', 'the web page’s port; 8000 by default', port)
     .addHelpText('after', EPILOGUE)
-  return setup.action(async (step: Step | 'act' | undefined, options: SetupOptions) => {
+  return setup.action(async (step: SetupStep | 'act' | undefined, options: SetupOptions) => {
     const { runSetup } = await import('../setup/run.ts')
-    const prompts = cli.terminal.canAsk ? (await import('../setup/terminal-prompts.ts')).terminalPrompts() : undefined
+    const prompts = cli.terminal.canPrompt
+      ? (await import('../setup/terminal-prompts.ts')).createTerminalPrompts()
+      : undefined
     cli.end(await runSetup(cli, step, options, prompts))
   })
 }

@@ -21,7 +21,7 @@ export function startCommand(cli: Cli): Command {
 async function startWatchdogOrLab(cli: Cli, strip: string | undefined): Promise<Exit> {
   const { existsSync } = await import('node:fs')
   const { detectConfigurationSource } = await import('../../config/locate.ts')
-  const meant = cli.globals().config !== undefined || detectConfigurationSource(cli.env, existsSync) !== 'none'
-  if (meant && strip === undefined) return run(cli)
-  return startLabRun(cli, { strip, tour: true, stay: cli.terminal.canAsk })
+  const isConfigured = cli.globals().config !== undefined || detectConfigurationSource(cli.env, existsSync) !== 'none'
+  if (isConfigured && strip === undefined) return run(cli)
+  return startLabRun(cli, { strip, tour: true, stay: cli.terminal.canPrompt })
 }

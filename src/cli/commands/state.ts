@@ -21,15 +21,15 @@ export function stateCommand(cli: Cli): Command {
 }
 
 async function backUpState(cli: Cli, file: string): Promise<Exit> {
-  const { clientOf } = await import('../client.ts')
+  const { resolveClient } = await import('../client.ts')
   const { dirname, resolve } = await import('node:path')
-  const found = await clientOf(cli)
+  const found = await resolveClient(cli)
   if (!found.ok) return fail(cli, found)
   const reply = await found.client.call('backup', { body: { file: resolve(file) }, timeoutMs: BACKUP_TIMEOUT_MS })
   if (!reply.ok) return fail(cli, reply.exit === 'no' ? { ...reply, exit: 'cannotCreate' } : reply)
   cli.terminal.out(`The state was copied to ${reply.value.file}.`)
   cli.terminal.err('To restore it on a new machine you also need the following, which the backup does not include:')
-  for (const line of await filesNotInBackup(dirname(found.client.path))) cli.terminal.err(`  - ${line}`)
+  for (const line of await listFilesNotInBackup(dirname(found.client.path))) cli.terminal.err(`  - ${line}`)
   return 'ok'
 }
 
@@ -41,23 +41,23 @@ const FILES_EXCLUDED_FROM_BACKUP = {
   known_hosts: 'the nodes’ SSH host keys',
 }
 
-async function filesNotInBackup(directory: string): Promise<string[]> {
+async function listFilesNotInBackup(directory: string): Promise<string[]> {
   const { readdir } = await import('node:fs/promises')
   const { join } = await import('node:path')
   // If the directory cannot be listed, assume that all of the files exist.
-  const present = await readdir(directory).catch(() => Object.keys(FILES_EXCLUDED_FROM_BACKUP))
+  const existingFiles = await readdir(directory).catch(() => Object.keys(FILES_EXCLUDED_FROM_BACKUP))
   return [
     'the configuration file and the service’s environment variables',
     'the files that the configuration refers to: secrets, SSH keys, certificates and scripts',
     ...Object.entries(FILES_EXCLUDED_FROM_BACKUP)
-      .filter(([name]) => present.includes(name))
-      .map(([name, what]) => `${join(directory, name)}: ${what}`),
+      .filter(([name]) => existingFiles.includes(name))
+      .map(([name, description]) => `${join(directory, name)}: ${description}`),
   ]
 }
 
 async function exportState(cli: Cli, file: string | undefined): Promise<Exit> {
-  const { clientOf } = await import('../client.ts')
-  const found = await clientOf(cli)
+  const { resolveClient } = await import('../client.ts')
+  const found = await resolveClient(cli)
   if (!found.ok) return fail(cli, found)
   const reply = await found.client.call('export')
   if (!reply.ok) return fail(cli, reply)
@@ -66,7 +66,7 @@ async function exportState(cli: Cli, file: string | undefined): Promise<Exit> {
     cli.terminal.out(text)
     return 'ok'
   }
-  const { writeNewFile } = await import('../write-new.ts')
+  const { writeNewFile } = await import('../write-new-file.ts')
   const written = writeNewFile(file, `${text}\n`)
   if (!written.ok) return fail(cli, written)
   cli.terminal.out(`The state was exported to ${file}.`)

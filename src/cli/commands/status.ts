@@ -17,8 +17,8 @@ export function statusCommand(cli: Cli): Command {
 }
 
 async function showStatus(cli: Cli, options: Options): Promise<Exit> {
-  const { clientOf } = await import('../client.ts')
-  const found = await clientOf(cli)
+  const { resolveClient } = await import('../client.ts')
+  const found = await resolveClient(cli)
   if (!found.ok) return fail(cli, found)
   if (options.watch === true) {
     const { watch } = await import('../interruption.ts')
@@ -32,8 +32,8 @@ async function showStatus(cli: Cli, options: Options): Promise<Exit> {
     return 'ok'
   }
   const { renderStatus } = await import('../render/status.ts')
-  const { canvasOf } = await import('../text/canvas.ts')
+  const { createCanvas } = await import('../text/canvas.ts')
   const { terminal } = cli
-  terminal.out(renderStatus(reply.value, canvasOf(terminal)))
+  terminal.out(renderStatus(reply.value, createCanvas(terminal)))
   return 'ok'
 }

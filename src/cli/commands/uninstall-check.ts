@@ -11,25 +11,25 @@ export function uninstallCheckCommand(cli: Cli): Command {
       'after',
       '\nIf the watchdog is not running, this command checks the saved state and the records of outlets that were turned off.',
     )
-    .action(async () => cli.end(await uninstallCheck(cli)))
+    .action(async () => cli.end(await runUninstallCheck(cli)))
 }
 
-async function uninstallCheck(cli: Cli): Promise<Exit> {
-  const { clientOf } = await import('../client.ts')
-  const { leftoversFromStatus, leftoversFromDirectory } = await import('../left-behind.ts')
+async function runUninstallCheck(cli: Cli): Promise<Exit> {
+  const { resolveClient } = await import('../client.ts')
+  const { leftoversFromStatus, leftoversFromDirectory } = await import('../leftovers.ts')
   // Never fall back to a running simulation, because its state is unrelated to the installed watchdog.
-  const found = await clientOf(cli, false)
+  const found = await resolveClient(cli, false)
   if (!found.ok) return fail(cli, found)
   const status = await found.client.call('status')
   if (!status.ok && status.exit !== 'unavailable') return fail(cli, status)
   const { dirname } = await import('node:path')
-  const left = status.ok ? leftoversFromStatus(status.value) : leftoversFromDirectory(dirname(found.client.path))
-  if (!left.ok) return fail(cli, left)
-  if (left.things.length === 0) {
+  const leftovers = status.ok ? leftoversFromStatus(status.value) : leftoversFromDirectory(dirname(found.client.path))
+  if (!leftovers.ok) return fail(cli, leftovers)
+  if (leftovers.leftovers.length === 0) {
     cli.terminal.out('The watchdog has not left any outlet off or any timer running, so it can be removed.')
     return 'ok'
   }
   cli.terminal.out('Do not remove the watchdog yet. It has unfinished work:')
-  for (const thing of left.things) cli.terminal.out(`  ${thing}`)
+  for (const leftover of leftovers.leftovers) cli.terminal.out(`  ${leftover}`)
   return 'no'
 }

@@ -17,40 +17,42 @@ export function updatesCommand(cli: Cli): Command {
   const group = new Command('updates')
     .description('update the Proxmox hosts one at a time, without downtime')
     .addHelpText('after', HELP_EPILOGUE)
-  const add = (name: Exclude<keyof typeof import('../updates.ts'), 'followUpdate'>, description: string) =>
+  const addSubcommand = (name: Exclude<keyof typeof import('../updates.ts'), 'followUpdate'>, description: string) =>
     group
       .command(name, { isDefault: name === 'status' })
       .description(description)
       .action(async (flags: UpdateFlags) => {
-        const only = flags.only?.flatMap((each) => each.split(/[\s,]+/)).filter(Boolean)
+        const only = flags.only?.flatMap((value) => value.split(/[\s,]+/)).filter(Boolean)
         // Reject an empty `--only`, so that an unset variable in a script cannot select every host.
         if (only?.length === 0)
           return cli.end(fail(cli, { exit: 'usage', sentence: '--only needs at least one host.' }))
-        const [{ clientOf }, commands] = await Promise.all([import('../client.ts'), import('../updates.ts')])
-        const found = await clientOf(cli)
+        const [{ resolveClient }, commands] = await Promise.all([import('../client.ts'), import('../updates.ts')])
+        const found = await resolveClient(cli)
         cli.end(found.ok ? await commands[name](cli, found.client, { ...flags, only }) : fail(cli, found))
       })
-  const choosing = (command: Command) =>
+  const addSelectionOptions = (command: Command) =>
     command
       .option('--only <hosts...>', 'only these hosts, separated by spaces or commas')
       .option('--security-only', 'only packages from security repositories')
       .option(...NOW_OPTION)
-  add('status', 'show the progress of the current or last update')
+  addSubcommand('status', 'show the progress of the current or last update')
     .option('-w, --watch', 'redraw every second')
     .option('--json', 'print JSON')
-  choosing(add('plan', 'show what an update would do to each host and guest; exits with 1 if anything blocks it'))
+  addSelectionOptions(
+    addSubcommand('plan', 'show what an update would do to each host and guest; exits with 1 if anything blocks it'),
+  )
     .option('--packages', 'list every package with its versions')
     .option('--json', 'print JSON')
-  choosing(add('run', 'start an update and follow it'))
+  addSelectionOptions(addSubcommand('run', 'start an update and follow it'))
     .option(...YES_OPTION)
     .option(...NO_WAIT_OPTION)
-  add('pause', 'pause the update; a migration, upgrade or reboot in progress will finish first')
-  add('resume', 'continue an update that is paused or has stopped, and follow it')
+  addSubcommand('pause', 'pause the update; a migration, upgrade or reboot in progress will finish first')
+  addSubcommand('resume', 'continue an update that is paused or has stopped, and follow it')
     .option(...NOW_OPTION)
     .option(...NO_WAIT_OPTION)
-  add('abort', 'put the current host back into service and cancel the update')
+  addSubcommand('abort', 'put the current host back into service and cancel the update')
     .option('--force', 'abort immediately and list what must be undone manually')
     .option(...YES_OPTION)
-  add('history', 'list recent updates').option('--json', 'print JSON')
+  addSubcommand('history', 'list recent updates').option('--json', 'print JSON')
   return group
 }

@@ -1,10 +1,10 @@
 import { Command } from 'commander'
 import type { UpsStatusResponse } from '../../api/ups.ts'
-import { durationOf, rejectUnknownSubcommands } from '../arguments.ts'
+import { parseDurationOption, rejectUnknownSubcommands } from '../arguments.ts'
 import { type Cli, fail } from '../cli.ts'
 import type { Exit } from '../exit-codes.ts'
 import { sendOrder } from '../orders.ts'
-import type { TestOptions } from '../ups/control.ts'
+import type { BatteryTestOptions } from '../ups/control.ts'
 import type { PlanOptions } from '../ups/plan.ts'
 
 type Options = { readonly json?: boolean }
@@ -83,7 +83,7 @@ function addPostponeCommand(ups: Command, cli: Cli): void {
     .argument('<duration>', 'how long to delay it, such as 15m')
     .addHelpText('after', POSTPONE_EPILOGUE)
     .action(async (text: string) => {
-      const delay = await durationOf('ups postpone', text)
+      const delay = await parseDurationOption('ups postpone', text)
       cli.end(delay.ok ? await sendOrder(cli, { order: 'postpone', forMs: delay.ms }) : fail(cli, delay))
     })
 }
@@ -106,7 +106,7 @@ function addTestCommand(ups: Command, cli: Cli): void {
     .option('--deep', 'run a deep test, which lasts until the battery is low')
     .option('--stop', 'stop a running test')
     .option('--yes', 'do not ask for confirmation')
-    .action(async (name: string | undefined, options: TestOptions) => {
+    .action(async (name: string | undefined, options: BatteryTestOptions) => {
       const { testBattery } = await import('../ups/control.ts')
       cli.end(await testBattery(cli, await resolveUpsName(cli, name), options))
     })
@@ -141,39 +141,41 @@ function addControlCommands(ups: Command, cli: Cli): void {
  * Returns the UPS name as it is spelled in the configuration. If the watchdog is not running, the name is returned
  * unchanged and the command reports the error later.
  */
-async function resolveUpsName(cli: Cli, given: string | undefined): Promise<string | undefined> {
-  if (given === undefined) return undefined
-  const { clientOf } = await import('../client.ts')
+async function resolveUpsName(cli: Cli, name: string | undefined): Promise<string | undefined> {
+  if (name === undefined) return undefined
+  const { resolveClient } = await import('../client.ts')
   const { canonicalName } = await import('../names.ts')
-  const found = await clientOf(cli)
-  return found.ok ? canonicalName(found.client, 'ups', given) : given
+  const found = await resolveClient(cli)
+  return found.ok ? canonicalName(found.client, 'ups', name) : name
 }
 
-async function showUps(cli: Cli, options: Options, how: 'renderUps' | 'renderUpsHistory'): Promise<Exit> {
-  const { clientOf } = await import('../client.ts')
-  const found = await clientOf(cli)
+async function showUps(cli: Cli, options: Options, rendererName: 'renderUps' | 'renderUpsHistory'): Promise<Exit> {
+  const { resolveClient } = await import('../client.ts')
+  const found = await resolveClient(cli)
   if (!found.ok) return fail(cli, found)
   const reply = await found.client.call('ups')
   if (!reply.ok) return fail(cli, reply)
   cli.terminal.out(
-    options.json === true ? JSON.stringify(reply.value, null, 2) : await renderUpsResponse(cli, reply.value, how),
+    options.json === true
+      ? JSON.stringify(reply.value, null, 2)
+      : await renderUpsResponse(cli, reply.value, rendererName),
   )
   return 'ok'
 }
 
 async function renderUpsResponse(
   cli: Cli,
-  answer: UpsStatusResponse,
-  how: 'renderUps' | 'renderUpsHistory',
+  response: UpsStatusResponse,
+  rendererName: 'renderUps' | 'renderUpsHistory',
 ): Promise<string> {
   const render = await import('../render/ups.ts')
-  const { canvasOf } = await import('../text/canvas.ts')
-  return render[how](answer, canvasOf(cli.terminal))
+  const { createCanvas } = await import('../text/canvas.ts')
+  return render[rendererName](response, createCanvas(cli.terminal))
 }
 
 async function triggerUpsPoll(cli: Cli): Promise<Exit> {
-  const { clientOf } = await import('../client.ts')
-  const found = await clientOf(cli)
+  const { resolveClient } = await import('../client.ts')
+  const found = await resolveClient(cli)
   if (!found.ok) return fail(cli, found)
   const reply = await found.client.call('lookAtUps', { timeoutMs: NOTIFY_TIMEOUT_MS })
   return reply.ok ? 'ok' : fail(cli, reply)

@@ -20,22 +20,22 @@ export function whatIfCommand(cli: Cli): Command {
     .argument('[host]', 'the host to simulate (default: a summary of every host, worst first)')
     .option('--json', 'print JSON')
     .addHelpText('after', EPILOGUE)
-    .action(async (host: string | undefined, options: Options) => cli.end(await predict(cli, host, options)))
+    .action(async (host: string | undefined, options: Options) => cli.end(await showPrediction(cli, host, options)))
 }
 
-async function predict(cli: Cli, given: string | undefined, { json }: Options): Promise<Exit> {
-  const { clientOf } = await import('../client.ts')
-  const found = await clientOf(cli)
+async function showPrediction(cli: Cli, hostName: string | undefined, { json }: Options): Promise<Exit> {
+  const { resolveClient } = await import('../client.ts')
+  const found = await resolveClient(cli)
   if (!found.ok) return fail(cli, found)
   const { canonicalName } = await import('../names.ts')
-  const host = await canonicalName(found.client, 'host', given)
+  const host = await canonicalName(found.client, 'host', hostName)
   const options = { host, query: { fresh: 'true' }, timeoutMs: TIMEOUT_MS }
   const reply = await found.client.call(host === undefined ? 'whatIfAll' : 'whatIf', options)
   if (!reply.ok) return fail(cli, reply)
   const { value } = reply
   const { renderWhatIf, renderWhatIfList } = await import('../render/what-if.ts')
-  const { canvasOf } = await import('../text/canvas.ts')
-  const canvas = canvasOf(cli.terminal)
+  const { createCanvas } = await import('../text/canvas.ts')
+  const canvas = createCanvas(cli.terminal)
   if (json === true) cli.terminal.out(JSON.stringify(value, null, 2))
   else cli.terminal.out('hosts' in value ? renderWhatIfList(value.hosts, canvas) : renderWhatIf(value, canvas))
   return 'ok'

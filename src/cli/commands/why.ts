@@ -58,30 +58,33 @@ async function explainReboot(cli: Cli, node: string | undefined, options: Option
   return fail(cli, { exit: 'usage', sentence: 'Specify a node, or a file with --journal.' })
 }
 
-async function explainFromWatchdog(cli: Cli, given: string, { boot, json }: Options): Promise<Exit> {
-  const { clientOf } = await import('../client.ts')
-  const found = await clientOf(cli)
+async function explainFromWatchdog(cli: Cli, nodeName: string, { boot, json }: Options): Promise<Exit> {
+  const { resolveClient } = await import('../client.ts')
+  const found = await resolveClient(cli)
   if (!found.ok) return fail(cli, found)
   const { canonicalName } = await import('../names.ts')
-  const node = await canonicalName(found.client, 'node', given)
-  const call = (query: { readonly boot?: number }) => {
+  const node = await canonicalName(found.client, 'node', nodeName)
+  const fetchReboots = (query: { readonly boot?: number }) => {
     return found.client.call('reboots', { node, query, timeoutMs: TIMEOUT_MS })
   }
-  const all = await call({})
+  const listReply = await fetchReboots({})
   // If the requested reboot is not in the list, request it by number, so that the watchdog responds with the reason why
   // it is unavailable.
-  const reply = all.ok && !all.value.reboots.some((each) => each.boot === boot) ? await call({ boot }) : all
+  const reply =
+    listReply.ok && !listReply.value.reboots.some((entry) => entry.boot === boot)
+      ? await fetchReboots({ boot })
+      : listReply
   if (!reply.ok) return fail(cli, reply)
-  const reboot = reply.value.reboots.find((each) => each.boot === boot)
+  const reboot = reply.value.reboots.find((entry) => entry.boot === boot)
   if (reboot === undefined) return fail(cli, { exit: 'no', sentence: `No such reboot was recorded for ${node}.` })
   if (json === true) {
-    const { reboots: _, ...about } = reply.value
-    cli.terminal.out(JSON.stringify({ ...about, ...reboot }, null, 2))
+    const { reboots: _, ...nodeDetails } = reply.value
+    cli.terminal.out(JSON.stringify({ ...nodeDetails, ...reboot }, null, 2))
     return exitForRebootCause(reboot)
   }
-  const { renderRebootExplanation } = await import('../render/why.ts')
-  const { canvasOf } = await import('../text/canvas.ts')
-  cli.terminal.out(renderRebootExplanation(reply.value, boot, canvasOf(cli.terminal)))
+  const { renderRebootExplanation } = await import('../render/reboot-explanation.ts')
+  const { createCanvas } = await import('../text/canvas.ts')
+  cli.terminal.out(renderRebootExplanation(reply.value, boot, createCanvas(cli.terminal)))
   return exitForRebootCause(reboot)
 }
 
@@ -90,16 +93,16 @@ async function explainFromFiles(
   node: string | undefined,
   options: Options & { readonly journal: string },
 ): Promise<Exit> {
-  const { analyzeRebootFiles } = await import('../journal/judge.ts')
-  const judged = await analyzeRebootFiles(options, node)
-  if (!judged.ok) return fail(cli, { exit: 'no', sentence: judged.sentence })
-  const { verdict } = judged
+  const { analyzeRebootFiles } = await import('../journal/analyze-reboot.ts')
+  const analysis = await analyzeRebootFiles(options, node)
+  if (!analysis.ok) return fail(cli, { exit: 'no', sentence: analysis.sentence })
+  const { verdict } = analysis
   const report = { ...verdict, lines: [...verdict.lines], missing: [...verdict.missing], couldBe: [...verdict.couldBe] }
-  if (options.json === true) cli.terminal.out(JSON.stringify({ node: judged.node, ...report }, null, 2))
+  if (options.json === true) cli.terminal.out(JSON.stringify({ node: analysis.node, ...report }, null, 2))
   else {
-    const { renderVerdict } = await import('../render/why.ts')
-    const { canvasOf } = await import('../text/canvas.ts')
-    cli.terminal.out(renderVerdict(judged.node, report, canvasOf(cli.terminal)))
+    const { renderRebootVerdict } = await import('../render/reboot-explanation.ts')
+    const { createCanvas } = await import('../text/canvas.ts')
+    cli.terminal.out(renderRebootVerdict(analysis.node, report, createCanvas(cli.terminal)))
   }
   return exitForRebootCause(report)
 }

@@ -72,14 +72,14 @@ export class JournalEntryDecoder {
 
   #readFieldLine(text: string, fields: Fields): readonly string[] {
     if (this.#verboseTimestamp !== undefined) {
-      const plain = text.replace(/\p{Cc}\[[\d;]*m/gu, '')
-      if (plain.startsWith('    ')) {
-        const [, indent, name = '', value = ''] = FIELD_PATTERN.exec(plain) ?? []
+      const uncoloredText = text.replace(/\p{Cc}\[[\d;]*m/gu, '')
+      if (uncoloredText.startsWith('    ')) {
+        const [, indent, name = '', value = ''] = FIELD_PATTERN.exec(uncoloredText) ?? []
         if (indent !== undefined) setField(fields, name, value)
         return []
       }
-      const ended = this.end()
-      return [...ended, ...(this.#startsVerboseEntry(text) || plain === '' ? [] : [decodeLine(text)])]
+      const flushedLines = this.end()
+      return [...flushedLines, ...(this.#startsVerboseEntry(text) || uncoloredText === '' ? [] : [decodeLine(text)])]
     }
     if (text === '') return this.end()
     const [, indent, name = '', value = ''] = FIELD_PATTERN.exec(text) ?? []
@@ -97,8 +97,9 @@ export class JournalEntryDecoder {
     // The value is followed by a newline.
     if (binary.text.length <= 8 + length) {
       // Truncate a huge value, such as a core dump, and subtract the dropped bytes from its length prefix.
-      const over = binary.text.length - 8 - MAX_VALUE_LENGTH
-      if (over > 0) binary.text = `${encodeLengthPrefix(length - over)}${binary.text.slice(8, 8 + MAX_VALUE_LENGTH)}`
+      const excessBytes = binary.text.length - 8 - MAX_VALUE_LENGTH
+      if (excessBytes > 0)
+        binary.text = `${encodeLengthPrefix(length - excessBytes)}${binary.text.slice(8, 8 + MAX_VALUE_LENGTH)}`
       return []
     }
     if (this.#fields !== undefined) setField(this.#fields, binary.name, binary.text.slice(8, 8 + length))
@@ -106,11 +107,11 @@ export class JournalEntryDecoder {
     return []
   }
 
-  #readJsonLine(text: string, object: string[]): readonly string[] {
-    if (object.length < 1_000) object.push(text)
+  #readJsonLine(text: string, jsonLines: string[]): readonly string[] {
+    if (jsonLines.length < 1_000) jsonLines.push(text)
     if (text !== '}') return []
     this.#pendingJsonLines = undefined
-    return this.#fromJson(object.join('\n'))
+    return this.#fromJson(jsonLines.join('\n'))
   }
 
   #fromJson(json: string): readonly string[] {
@@ -128,23 +129,23 @@ export class JournalEntryDecoder {
   }
 
   #toLogLines(fields: Fields): readonly string[] {
-    const of = (name: string) => fields.get(name)
-    const at = Number(of('__REALTIME_TIMESTAMP')) / 1000
-    const stamp = this.#verboseTimestamp ?? (at > 0 && at < 8e15 ? new Date(at).toISOString() : undefined)
+    const getField = (name: string) => fields.get(name)
+    const at = Number(getField('__REALTIME_TIMESTAMP')) / 1000
+    const timestamp = this.#verboseTimestamp ?? (at > 0 && at < 8e15 ? new Date(at).toISOString() : undefined)
     // Only the first line of a multi-line message is kept, since journalctl's text formats print the others as separate
     // lines.
-    const message = of('MESSAGE')?.split('\n', 1)[0]
-    if (stamp === undefined || message === undefined) return []
-    const pid = of('_PID') ?? of('SYSLOG_PID')
-    const speaker = of('SYSLOG_IDENTIFIER') ?? of('_COMM')
+    const message = getField('MESSAGE')?.split('\n', 1)[0]
+    if (timestamp === undefined || message === undefined) return []
+    const pid = getField('_PID') ?? getField('SYSLOG_PID')
+    const identifier = getField('SYSLOG_IDENTIFIER') ?? getField('_COMM')
     // With --output-fields=MESSAGE the entry has no program name, so only the bare message can be returned.
-    if (speaker === undefined) return [message]
-    const by = `${speaker}${pid === undefined ? '' : `[${pid}]`}`
-    const line = `${stamp} ${of('_HOSTNAME') ?? 'localhost'} ${by}: ${message}`
-    const bootId = of('_BOOT_ID')
-    const isNext = this.#bootId !== undefined && bootId !== undefined && bootId !== this.#bootId
+    if (identifier === undefined) return [message]
+    const syslogTag = `${identifier}${pid === undefined ? '' : `[${pid}]`}`
+    const line = `${timestamp} ${getField('_HOSTNAME') ?? 'localhost'} ${syslogTag}: ${message}`
+    const bootId = getField('_BOOT_ID')
+    const isNewBoot = this.#bootId !== undefined && bootId !== undefined && bootId !== this.#bootId
     this.#bootId = bootId ?? this.#bootId
-    return isNext ? [`-- Boot ${bootId} --`, line] : [line]
+    return isNewBoot ? [`-- Boot ${bootId} --`, line] : [line]
   }
 }
 

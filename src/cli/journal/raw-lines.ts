@@ -18,10 +18,13 @@ const BINARY_FORMATS: readonly (readonly [string, (file: string) => string])[] =
 
 /**
  * Streams the lines of a file (`-` for standard input) in batches, using bounded memory. Each character is one raw
- * byte, and `decodeLine` converts a line to text. `ending` is called at the end with the text after the last newline.
+ * byte, and `decodeLine` converts a line to text. `onEnd` is called at the end with the text after the last newline.
  * Throws if the file is not text or cannot be read.
  */
-export async function* rawLines(file: string, ending: (cut: string) => void): AsyncGenerator<readonly string[]> {
+export async function* readRawLines(
+  file: string,
+  onEnd: (partialLine: string) => void,
+): AsyncGenerator<readonly string[]> {
   const input = file === '-' ? process.stdin : createReadStream(file, { highWaterMark: CHUNK_BYTES })
   let rest = ''
   for await (const chunk of readTextChunks(input, file)) {
@@ -34,7 +37,7 @@ export async function* rawLines(file: string, ending: (cut: string) => void): As
     yield lines
   }
   if (rest !== '') yield [rest]
-  ending(rest)
+  onEnd(rest)
 }
 
 async function* readTextChunks(input: AsyncIterable<Buffer>, file: string): AsyncGenerator<Buffer> {
@@ -46,31 +49,31 @@ async function* readTextChunks(input: AsyncIterable<Buffer>, file: string): Asyn
     if (next.done === true) break
     first = Buffer.concat([first, next.value])
   }
-  const begin = first.toString('latin1', 0, 8)
-  const found = BINARY_FORMATS.find(([magic]) => begin.startsWith(magic))
+  const header = first.toString('latin1', 0, 8)
+  const found = BINARY_FORMATS.find(([magic]) => header.startsWith(magic))
   if (found !== undefined) throw new BinaryFileError(found[1](file === '-' ? 'FILE' : file))
   async function* allChunks(): AsyncGenerator<Buffer> {
     if (first.length > 0) yield first
     for (let next = await chunks.next(); next.done !== true; next = await chunks.next()) yield next.value
   }
-  if (begin.startsWith('\u001f\u008b')) {
+  if (header.startsWith('\u001f\u008b')) {
     const { Readable } = await import('node:stream')
     const unpacked = Readable.from(allChunks()).compose(createGunzip()) as unknown as AsyncIterable<Buffer>
     yield* unpacked
     return
   }
-  const wide = detectUtf16(begin)
-  if (wide === undefined) yield* allChunks()
+  const utf16Encoding = detectUtf16(header)
+  if (utf16Encoding === undefined) yield* allChunks()
   else {
-    const decoder = new TextDecoder(wide)
+    const decoder = new TextDecoder(utf16Encoding)
     for await (const chunk of allChunks()) yield Buffer.from(decoder.decode(chunk, { stream: true }))
   }
 }
 
 /** Detects UTF-16, which PowerShell uses for redirected output. */
-function detectUtf16(begin: string): 'utf-16le' | 'utf-16be' | undefined {
-  if (begin.startsWith('\u00ff\u00fe') || /^(?:[^\0]\0){4}$/.test(begin)) return 'utf-16le'
-  return begin.startsWith('\u00fe\u00ff') || /^(?:\0[^\0]){4}$/.test(begin) ? 'utf-16be' : undefined
+function detectUtf16(header: string): 'utf-16le' | 'utf-16be' | undefined {
+  if (header.startsWith('\u00ff\u00fe') || /^(?:[^\0]\0){4}$/.test(header)) return 'utf-16le'
+  return header.startsWith('\u00fe\u00ff') || /^(?:\0[^\0]){4}$/.test(header) ? 'utf-16be' : undefined
 }
 
 const NON_ASCII = /[\u0080-\u00ff]/

@@ -1,11 +1,11 @@
 import type { Status } from '../../api/status.ts'
-import { clockTime } from '../../api/words/format.ts'
-import { describeOperationStep } from '../../api/words/power.ts'
+import { formatClockTime } from '../../api/text/format.ts'
+import { describeOperationStep } from '../../api/text/power.ts'
 import { type Cli, fail } from '../cli.ts'
 import type { Client } from '../client.ts'
 import type { Exit } from '../exit-codes.ts'
 import { interruptSignal, pause } from '../interruption.ts'
-import { type Paint, painter, SEVERITY_STYLE, sanitizeLine } from '../text/paint.ts'
+import { createPainter, type Paint, SEVERITY_STYLE, sanitizeLine } from '../text/paint.ts'
 import { affectsTarget, findSwitchTarget, type SwitchAction, SwitchProgress, type SwitchTarget } from './progress.ts'
 
 const POLL_INTERVAL_MS = 500
@@ -29,13 +29,13 @@ export type TrackedSwitchRequest = {
  * Prints each step of a power request until it ends. It polls the event history instead of streaming it, so that it can
  * keep following the operation across a restart of the watchdog.
  */
-export async function followSwitchRequest(cli: Cli, client: Client, followed: TrackedSwitchRequest): Promise<Exit> {
-  const stop = interruptSignal()
+export async function followSwitchRequest(cli: Cli, client: Client, request: TrackedSwitchRequest): Promise<Exit> {
+  const signal = interruptSignal()
   const view = new ProgressView(cli)
-  const progress = new SwitchProgress(followed.subject, followed.wanted, followed.operation)
-  let afterId = followed.afterId
-  let idle = 0
-  while (!stop.aborted) {
+  const progress = new SwitchProgress(request.subject, request.wanted, request.operation)
+  let afterId = request.afterId
+  let idlePolls = 0
+  while (!signal.aborted) {
     const [status, history] = await pollStatusAndEvents(client, afterId)
     if (status === undefined || history === undefined) {
       view.markUnreachable()
@@ -45,14 +45,14 @@ export async function followSwitchRequest(cli: Cli, client: Client, followed: Tr
         afterId = Math.max(afterId, event.id ?? 0)
         if (progress.take(event)) view.report(event.at, event.severity, event.sentence)
       }
-      const operation = status.operations.find((each) => affectsTarget(each, followed.subject))
+      const operation = status.operations.find((candidate) => affectsTarget(candidate, request.subject))
       if (operation !== undefined) progress.trackOperation(operation.id)
-      const verifying = isVerifying(status, followed)
+      const verifying = isVerifying(status, request)
       if (progress.exit !== undefined && operation === undefined) return view.end(progress.exit)
-      idle = operation === undefined && !verifying ? idle + 1 : 0
-      if (idle > IDLE_POLLS_UNTIL_DONE && isInRequestedState(status, followed)) return view.end('ok')
-      if (idle > MAX_IDLE_POLLS)
-        return fail(cli, { exit: 'unknownOutcome', sentence: view.lost(followed.subject.target) })
+      idlePolls = operation === undefined && !verifying ? idlePolls + 1 : 0
+      if (idlePolls > IDLE_POLLS_UNTIL_DONE && isInRequestedState(status, request)) return view.end('ok')
+      if (idlePolls > MAX_IDLE_POLLS)
+        return fail(cli, { exit: 'unknownOutcome', sentence: view.lost(request.subject.target) })
       view.wait(
         operation === undefined
           ? verifying
@@ -61,7 +61,7 @@ export async function followSwitchRequest(cli: Cli, client: Client, followed: Tr
           : describeOperationStep(operation),
       )
     }
-    await pause(POLL_INTERVAL_MS, stop)
+    await pause(POLL_INTERVAL_MS, signal)
   }
   view.clear()
   return fail(cli, {
@@ -104,22 +104,22 @@ class ProgressView {
 
   constructor(cli: Cli) {
     this.#cli = cli
-    this.#paint = painter(cli.terminal.colour)
+    this.#paint = createPainter(cli.terminal.colour)
   }
 
   report(at: string, severity: keyof typeof SEVERITY_STYLE, sentence: string): void {
     this.clear()
     this.#cli.terminal.out(
-      `${this.#paint('dim', clockTime(at))}  ${this.#paint(SEVERITY_STYLE[severity], sanitizeLine(sentence))}`,
+      `${this.#paint('dim', formatClockTime(at))}  ${this.#paint(SEVERITY_STYLE[severity], sanitizeLine(sentence))}`,
     )
   }
 
   wait(text: string): void {
-    if (this.#cli.terminal.interactive) this.#cli.terminal.passing(this.#paint('cyan', text))
+    if (this.#cli.terminal.interactive) this.#cli.terminal.writeStatusLine(this.#paint('cyan', text))
   }
 
   clear(): void {
-    if (this.#cli.terminal.interactive) this.#cli.terminal.passing('')
+    if (this.#cli.terminal.interactive) this.#cli.terminal.writeStatusLine('')
   }
 
   markUnreachable(): void {

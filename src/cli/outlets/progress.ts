@@ -14,29 +14,29 @@ export type SwitchTarget = {
 
 /** Looks up a host or outlet by name. Returns undefined if there is none. */
 export function findSwitchTarget(status: Status, name: string): SwitchTarget | undefined {
-  const all = [...status.hosts.flatMap(({ outlets }) => outlets), ...status.otherOutlets]
-  const nameOf = ({ device, outlet }: Outlet) => `${device}/${outlet}`
-  const target = findName([...status.hosts.map((host) => host.name), ...all.map(nameOf)], name)
+  const allOutlets = [...status.hosts.flatMap(({ outlets }) => outlets), ...status.otherOutlets]
+  const formatOutletName = ({ device, outlet }: Outlet) => `${device}/${outlet}`
+  const target = findName([...status.hosts.map((host) => host.name), ...allOutlets.map(formatOutletName)], name)
   if (target === undefined) return undefined
-  const host = status.hosts.find((each) => each.name === target)
+  const host = status.hosts.find((candidate) => candidate.name === target)
   if (host !== undefined) return { target, host: target, outlets: host.outlets }
-  const outlet = all.find((each) => nameOf(each) === target)
+  const outlet = allOutlets.find((candidate) => formatOutletName(candidate) === target)
   return outlet === undefined ? undefined : { target, host: outlet.host, outlets: [outlet] }
 }
 
 /** Reports whether a power operation affects the given host or outlet. */
-export function affectsTarget(operation: Pick<Operation, 'target'>, subject: SwitchTarget): boolean {
-  return matchesTarget(operation.target, subject)
+export function affectsTarget(operation: Pick<Operation, 'target'>, switchTarget: SwitchTarget): boolean {
+  return matchesTarget(operation.target, switchTarget)
 }
 
 /**
  * Compares against both the host name and the outlet name, because the watchdog may use either for a host with one
  * outlet.
  */
-function matchesTarget(target: string | undefined, subject: SwitchTarget): boolean {
+function matchesTarget(target: string | undefined, switchTarget: SwitchTarget): boolean {
   return (
     target !== undefined &&
-    (target === subject.host || target === subject.target || target === `outlet:${subject.target}`)
+    (target === switchTarget.host || target === switchTarget.target || target === `outlet:${switchTarget.target}`)
   )
 }
 
@@ -74,9 +74,9 @@ export class SwitchProgress {
   #isMappingSuspect = false
   exit: Exit | undefined
 
-  constructor(subject: SwitchTarget, wanted: SwitchAction, operation: string | undefined) {
-    this.#switchTarget = subject
-    this.#requestedAction = wanted
+  constructor(switchTarget: SwitchTarget, action: SwitchAction, operation: string | undefined) {
+    this.#switchTarget = switchTarget
+    this.#requestedAction = action
     if (operation !== undefined) this.#operationIds.add(operation)
   }
 
@@ -97,15 +97,15 @@ export class SwitchProgress {
     ) {
       this.#operationIds.add(event.operation)
     }
-    const ours =
+    const belongsToRequest =
       event.operation === undefined
         ? matchesTarget(event.host, this.#switchTarget)
         : this.#operationIds.has(event.operation)
-    if (!ours) return false
+    if (!belongsToRequest) return false
     if (event.code === 'mapping-suspect') this.#isMappingSuspect = true
-    const end = EXIT_BY_EVENT[this.#requestedAction][event.code]
+    const exitStatus = EXIT_BY_EVENT[this.#requestedAction][event.code]
     // A failed power operation may be retried on a fallback device, so the latest outcome determines the exit status.
-    if (end !== undefined) this.exit = this.#isMappingSuspect && end !== 'ok' ? 'unproven' : end
+    if (exitStatus !== undefined) this.exit = this.#isMappingSuspect && exitStatus !== 'ok' ? 'unproven' : exitStatus
     if (event.code === 'cycle-fallback' || event.code === 'cycle-planned') this.exit = undefined
     return true
   }

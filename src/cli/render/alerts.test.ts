@@ -2,15 +2,21 @@ import { afterAll, beforeAll, describe, expect, it } from 'vitest'
 import { alertingWithProblems, delivery, incident, LEGS } from '../../../test/faces/alert-situation.ts'
 import { ago, HOUR, MINUTE, NOON } from '../../../test/faces/clock.ts'
 import { atEveryWidth } from '../../../test/faces/screens.ts'
-import { alertingSummaryOf, alertOf, alertReportOf, deliveryOf, silenceOf } from '../../http/views/alerts.ts'
+import {
+  toAlertingSummary,
+  toAlertReport,
+  toAlertResponse,
+  toDeliveryResponse,
+  toSilenceResponse,
+} from '../../http/views/alerts.ts'
 import type { IncidentDetail } from '../../ports/alerting.ts'
 import type { Canvas } from '../text/canvas.ts'
-import { painter, sanitizeForTerminal } from '../text/paint.ts'
+import { createPainter, sanitizeForTerminal } from '../text/paint.ts'
 import {
   alertsTable,
   deadLettersTable,
+  deliveriesTable,
   drillResultsTable,
-  messagesTable,
   renderAlert,
   silencesTable,
 } from './alerts.ts'
@@ -25,10 +31,10 @@ afterAll(() => {
   else process.env.TZ = zone
 })
 
-const paint = painter(false)
+const paint = createPainter(false)
 const golden = (name: string) => new URL(`../../../test/golden/cli/${name}.txt`, import.meta.url).pathname
 const alerting = alertingWithProblems()
-const report = (id: number) => (on: Canvas) => renderAlert(alertReportOf(alerting.show(id) as IncidentDetail, NOON), on)
+const report = (id: number) => (on: Canvas) => renderAlert(toAlertReport(alerting.show(id) as IncidentDetail, NOON), on)
 const canvas = { paint, columns: 0 }
 const lines = (all: readonly string[]) => all.join('\n')
 
@@ -39,7 +45,7 @@ describe('rendering of alerts', () => {
       (on: Canvas) =>
         lines(
           alertsTable(
-            alerting.list({ limit: 9 }).map((each) => alertOf(each, NOON)),
+            alerting.list({ limit: 9 }).map((each) => toAlertResponse(each, NOON)),
             on,
           ),
         ),
@@ -54,7 +60,7 @@ describe('rendering of alerts', () => {
       (on: Canvas) =>
         lines(
           silencesTable(
-            alerting.silences().map((each) => silenceOf(each, NOON)),
+            alerting.silences().map((each) => toSilenceResponse(each, NOON)),
             on,
           ),
         ),
@@ -64,7 +70,7 @@ describe('rendering of alerts', () => {
       (on: Canvas) =>
         lines(
           deadLettersTable(
-            alerting.deliveries({ states: ['dead'], limit: 9 }).map((each) => deliveryOf(each, NOON)),
+            alerting.deliveries({ states: ['dead'], limit: 9 }).map((each) => toDeliveryResponse(each, NOON)),
             on,
           ),
         ),
@@ -84,8 +90,8 @@ describe('rendering of alerts', () => {
   })
 
   it('the messages table shows the outcome of each message', () => {
-    const view = (over: Parameters<typeof delivery>[1]) => deliveryOf(delivery(1, over), NOON)
-    const table = messagesTable(
+    const view = (over: Parameters<typeof delivery>[1]) => toDeliveryResponse(delivery(1, over), NOON)
+    const table = deliveriesTable(
       [
         view({ digest: true, plain: true, deliveredMs: ago(MINUTE).wallMs }),
         view({ state: 'merged', deliveredMs: undefined }),
@@ -121,10 +127,10 @@ describe('rendering of alerts', () => {
     }
     const silence = { id: 1, matchers: [evil], startsMs: 0, endsMs: NOON.wallMs, by: evil, comment: evil }
     const texts = [
-      ...alertsTable([alertOf(hostile, NOON)], canvas),
-      ...renderAlert(alertReportOf(shown, NOON), { paint, columns: 60 }).split('\n'),
-      ...deadLettersTable([deliveryOf(sent, NOON)], canvas),
-      ...silencesTable([silenceOf(silence, NOON)], canvas),
+      ...alertsTable([toAlertResponse(hostile, NOON)], canvas),
+      ...renderAlert(toAlertReport(shown, NOON), { paint, columns: 60 }).split('\n'),
+      ...deadLettersTable([toDeliveryResponse(sent, NOON)], canvas),
+      ...silencesTable([toSilenceResponse(silence, NOON)], canvas),
       ...drillResultsTable([{ channel: evil, ok: false, sentence: evil }], canvas),
     ]
     for (const text of texts) expect(text).not.toMatch(/[\p{Cc}\p{Cf}\p{Zl}\p{Zp}]/u)
@@ -133,16 +139,16 @@ describe('rendering of alerts', () => {
 
   it('long texts do not make an alert table unreadable', () => {
     const long = incident(1, { labels: { alertname: 'x'.repeat(9000) }, annotations: { summary: 'y😀'.repeat(5000) } })
-    for (const line of alertsTable([alertOf(long, NOON)], canvas)) expect([...line].length).toBeLessThan(250)
+    for (const line of alertsTable([toAlertResponse(long, NOON)], canvas)) expect([...line].length).toBeLessThan(250)
   })
 
   it('the alert summary names an unreachable server, and calls a channel failing only if no server responds', () => {
     const status = alerting.status()
-    const servers = [{ name: 'a:9093' }, { name: 'b:9093', awaySinceMs: NOON.wallMs - 5 * MINUTE }]
+    const servers = [{ name: 'a:9093' }, { name: 'b:9093', unreachableSinceMs: NOON.wallMs - 5 * MINUTE }]
     const briefs = [{}, { failingSinceMs: NOON.wallMs - HOUR }].map((own) => {
       const { failingSinceMs: _, ...channel } = { failingSinceMs: 0, ...status.channels[0], channel: 'am', servers }
       return alertSummaryLine(
-        alertingSummaryOf({ ...status, channels: [{ ...channel, ...own } as never] }, NOON),
+        toAlertingSummary({ ...status, channels: [{ ...channel, ...own } as never] }, NOON),
         paint,
       )
     })
@@ -152,7 +158,7 @@ describe('rendering of alerts', () => {
   })
 
   it('the alerts table is coloured if colour is enabled', () => {
-    const [, line = ''] = alertsTable([alertOf(incident(1), NOON)], { paint: painter(true), columns: 0 })
+    const [, line = ''] = alertsTable([toAlertResponse(incident(1), NOON)], { paint: createPainter(true), columns: 0 })
     expect(sanitizeForTerminal(line)).toContain('\u001b[31mcritical\u001b[0m')
   })
 })

@@ -1,18 +1,18 @@
 import type { Alert, AlertReport, Delivery, DrillChannelResult, Silence } from '../../api/alerts.ts'
 import {
-  alertRemarks,
-  alertSentences,
-  deliveryRemarks,
+  describeAlertDetails,
   describeAlertStatus,
   describeDeliveryError,
-  nonFeaturedAnnotations,
+  formatAlertNotes,
+  formatDeliveryNotes,
+  listOtherAnnotations,
   truncateLine,
-} from '../../api/words/alerts.ts'
-import { durationText, formatTimeUntil, localTime } from '../../api/words/format.ts'
+} from '../../api/text/alerts.ts'
+import { formatDurationText, formatLocalTime, formatTimeUntil } from '../../api/text/format.ts'
 import { wrap } from '../../core/layout.ts'
 import type { Canvas } from '../text/canvas.ts'
 import { type Style, sanitizeLine } from '../text/paint.ts'
-import { type Cell, table } from '../text/table.ts'
+import { type Cell, renderTable } from '../text/table.ts'
 
 const ALERT_STYLE: Readonly<Record<Alert['severity'], Style | undefined>> = {
   info: undefined,
@@ -30,27 +30,27 @@ const COLUMNS = [
   { title: 'STATE', spare: 1 },
   { title: 'AGE', right: true },
   { title: 'ALERT' },
-  { title: 'SUMMARY', prose: true },
-  { title: 'REMARKS', prose: true },
+  { title: 'SUMMARY', isFreeText: true },
+  { title: 'REMARKS', isFreeText: true },
 ] as const
 
 const SEVERITY_RANK: Readonly<Record<Alert['severity'], number>> = { emergency: 0, critical: 1, warning: 2, info: 3 }
 
 /** Renders one row per alert. Firing alerts come first, sorted by severity, and ties keep their order. */
 export function alertsTable(alerts: readonly Alert[], canvas: Canvas): string[] {
-  const rankOf = ({ status, severity, muted }: Alert) =>
+  const rank = ({ status, severity, muted }: Alert) =>
     status === 'resolved' ? 20 : SEVERITY_RANK[severity] + (muted === undefined ? 0 : 10)
-  const ordered = alerts.toSorted((a, b) => rankOf(a) - rankOf(b))
+  const ordered = alerts.toSorted((a, b) => rank(a) - rank(b))
   const rows = ordered.map((alert): Cell[] => [
     String(alert.id),
     { text: alert.severity, style: alert.status === 'resolved' ? undefined : ALERT_STYLE[alert.severity] },
     { text: alertStateLabel(alert), style: alert.status === 'resolved' ? 'green' : undefined },
-    durationText(alert.started.agoMs),
+    formatDurationText(alert.started.agoMs),
     truncateLine(alert.name, 40),
     alert.summary === alert.name ? '' : truncateLine(alert.summary, MAX_SUMMARY_LENGTH),
-    alertRemarks(alert),
+    formatAlertNotes(alert),
   ])
-  return table(COLUMNS, rows, canvas)
+  return renderTable(COLUMNS, rows, canvas)
 }
 
 function alertStateLabel({ status, muted }: Alert): string {
@@ -60,15 +60,15 @@ function alertStateLabel({ status, muted }: Alert): string {
 /** Renders one alert in full detail. */
 export function renderAlert(report: AlertReport, canvas: Canvas): string {
   const { alert, timeline, deliveries, extra } = report
-  const inside = { ...canvas, columns: canvas.columns === 0 ? 0 : canvas.columns - 2 }
-  const others = nonFeaturedAnnotations(alert)
+  const innerCanvas = { ...canvas, columns: canvas.columns === 0 ? 0 : canvas.columns - 2 }
+  const otherAnnotations = listOtherAnnotations(alert)
   const sections = [
     headerLines(report, canvas),
     titledSection('Labels', keyValueLines(Object.entries(alert.labels)), canvas),
-    titledSection('Annotations', keyValueLines(others), canvas),
+    titledSection('Annotations', keyValueLines(otherAnnotations), canvas),
     titledSection('Other fields', extra === undefined ? [] : [sanitizeLine(JSON.stringify(extra))], canvas),
     titledSection('Timeline', timelineLines(timeline, canvas), canvas),
-    titledSection('Messages', deliveries.length === 0 ? [] : messagesTable(deliveries, inside), canvas),
+    titledSection('Messages', deliveries.length === 0 ? [] : deliveriesTable(deliveries, innerCanvas), canvas),
   ]
   return sections
     .filter((lines) => lines.length > 0)
@@ -80,7 +80,7 @@ function headerLines(report: AlertReport, { paint, columns }: Canvas): string[] 
   const { alert } = report
   const { id, name, summary, link } = alert
   const title = summary === name ? name : `${name}: ${summary}`
-  const said = [...alertSentences(report), link === undefined ? '' : `Source: ${link}`]
+  const details = [...describeAlertDetails(report), link === undefined ? '' : `Source: ${link}`]
   return [
     paint('bold', wrap(`${id}  ${sanitizeLine(title)}`, columns, '  ')),
     wrap(
@@ -88,7 +88,7 @@ function headerLines(report: AlertReport, { paint, columns }: Canvas): string[] 
       columns,
       '  ',
     ),
-    ...said
+    ...details
       .filter((text) => text !== '')
       .map((text) => `  ${wrap(sanitizeLine(text), columns === 0 ? 0 : columns - 2, '  ')}`),
   ]
@@ -96,7 +96,7 @@ function headerLines(report: AlertReport, { paint, columns }: Canvas): string[] 
 
 function timelineLines(timeline: AlertReport['timeline'], { paint }: Canvas): string[] {
   return timeline.map(({ at, kind, sentence }) =>
-    [paint('dim', localTime(at)), paint('dim', kind.padEnd(12)), sanitizeLine(sentence)].join('  '),
+    [paint('dim', formatLocalTime(at)), paint('dim', kind.padEnd(12)), sanitizeLine(sentence)].join('  '),
   )
 }
 
@@ -110,7 +110,7 @@ function titledSection(title: string, lines: readonly string[], { paint, columns
   return [paint('bold', title), ...lines.map((line) => `  ${wrap(line, columns === 0 ? 0 : columns - 2, '      ')}`)]
 }
 
-const STATE_STYLE: Readonly<Record<Delivery['state'], Style | undefined>> = {
+const DELIVERY_STATE_STYLE: Readonly<Record<Delivery['state'], Style | undefined>> = {
   queued: 'yellow',
   sending: 'cyan',
   delivered: 'green',
@@ -120,7 +120,7 @@ const STATE_STYLE: Readonly<Record<Delivery['state'], Style | undefined>> = {
 }
 
 /** Renders the notifications that were sent for one alert. */
-export function messagesTable(deliveries: readonly Delivery[], canvas: Canvas): string[] {
+export function deliveriesTable(deliveries: readonly Delivery[], canvas: Canvas): string[] {
   const columns = [
     { title: 'CHANNEL' },
     { title: 'RECEIVER', spare: 3 },
@@ -128,18 +128,18 @@ export function messagesTable(deliveries: readonly Delivery[], canvas: Canvas): 
     { title: 'STATE' },
     { title: 'AGE', right: true },
     { title: 'TRIES', right: true, spare: 2 },
-    { title: 'REMARKS', prose: true },
+    { title: 'REMARKS', isFreeText: true },
   ]
   const rows = deliveries.map((delivery): Cell[] => [
     delivery.channel,
     delivery.receiver,
     String(delivery.step + 1),
-    { text: delivery.state, style: STATE_STYLE[delivery.state] },
-    durationText(delivery.created.agoMs),
+    { text: delivery.state, style: DELIVERY_STATE_STYLE[delivery.state] },
+    formatDurationText(delivery.created.agoMs),
     String(delivery.attempts),
-    deliveryRemarks(delivery),
+    formatDeliveryNotes(delivery),
   ])
-  return table(columns, rows, canvas)
+  return renderTable(columns, rows, canvas)
 }
 
 /** Renders the dead letters with the IDs that `alerts replay` accepts. */
@@ -151,18 +151,18 @@ export function deadLettersTable(deliveries: readonly Delivery[], canvas: Canvas
     { title: 'SEVERITY' },
     { title: 'AGE', right: true },
     { title: 'TRIES', right: true, spare: 2 },
-    { title: 'REASON', prose: true },
+    { title: 'REASON', isFreeText: true },
   ]
   const rows = deliveries.map((delivery): Cell[] => [
     String(delivery.id),
     delivery.channel,
     delivery.receiver,
     { text: delivery.severity, style: ALERT_STYLE[delivery.severity] },
-    durationText(delivery.created.agoMs),
+    formatDurationText(delivery.created.agoMs),
     String(delivery.attempts),
     describeDeliveryError(delivery) || 'it expired',
   ])
-  return table(columns, rows, canvas)
+  return renderTable(columns, rows, canvas)
 }
 
 const MAX_MATCHERS_LENGTH = 80
@@ -174,7 +174,7 @@ export function silencesTable(silences: readonly Silence[], canvas: Canvas): str
     { title: 'MATCHES' },
     { title: 'ENDS' },
     { title: 'BY', spare: 1 },
-    { title: 'COMMENT', prose: true },
+    { title: 'COMMENT', isFreeText: true },
   ]
   const rows = silences.map(({ id, matchers, ends, by, comment }): Cell[] => [
     String(id),
@@ -183,29 +183,29 @@ export function silencesTable(silences: readonly Silence[], canvas: Canvas): str
     by,
     truncateLine(comment, MAX_MATCHERS_LENGTH),
   ])
-  return table(columns, rows, canvas)
+  return renderTable(columns, rows, canvas)
 }
 
 const DELIVERY_PROOF_LABELS = { accepted: 'accepted', 'read-back': 'read back', returned: 'came back' } as const
-const MAX_REMARK_LENGTH = 120
+const MAX_DRILL_MESSAGE_LENGTH = 120
 
 /** Renders the result of a test alert for each channel, with its latency and proof of delivery. */
-export function drillResultsTable(legs: readonly DrillChannelResult[], canvas: Canvas): string[] {
+export function drillResultsTable(results: readonly DrillChannelResult[], canvas: Canvas): string[] {
   const columns = [
     { title: 'CHANNEL' },
     { title: 'RESULT' },
     { title: 'LATENCY', right: true },
     { title: 'PROOF' },
-    { title: 'REMARKS', prose: true },
+    { title: 'REMARKS', isFreeText: true },
   ]
-  const rows = legs.map(({ channel, ok, proof, latencyMs, sentence }): Cell[] => [
+  const rows = results.map(({ channel, ok, proof, latencyMs, sentence }): Cell[] => [
     channel,
     { text: ok ? 'ok' : 'FAILED', style: ok ? 'green' : 'red' },
     latencyMs === undefined ? '' : formatLatency(latencyMs),
     proof === undefined ? '' : DELIVERY_PROOF_LABELS[proof],
-    truncateLine(sentence, MAX_REMARK_LENGTH),
+    truncateLine(sentence, MAX_DRILL_MESSAGE_LENGTH),
   ])
-  return table(columns, rows, canvas)
+  return renderTable(columns, rows, canvas)
 }
 
 function formatLatency(ms: number): string {

@@ -1,10 +1,14 @@
 import type { AuditFinding } from '../../api/audit.ts'
-import { findingCounts, findingGroups, findingLocation } from '../../api/words/audit.ts'
+import { formatFindingCounts, formatFindingLocation, groupFindings } from '../../api/text/audit.ts'
 import { wrap } from '../../core/layout.ts'
 import type { Canvas } from '../text/canvas.ts'
 import { type Style, sanitizeLine } from '../text/paint.ts'
 
-const STYLES: Readonly<Record<AuditFinding['severity'], Style>> = { critical: 'red', warning: 'yellow', info: 'cyan' }
+const SEVERITY_STYLES: Readonly<Record<AuditFinding['severity'], Style>> = {
+  critical: 'red',
+  warning: 'yellow',
+  info: 'cyan',
+}
 
 /**
  * Renders the findings with their impact and remedy, most severe first, followed by a count. A finding shared by
@@ -14,31 +18,32 @@ export function renderAudit(findings: readonly AuditFinding[], canvas: Canvas, a
   const lines = findingLines(findings, canvas, all)
   const hint = !all && findings.some(({ severity }) => severity === 'info') ? ' (explained with --all)' : ''
   if (lines.length > 0) lines.push('')
-  return [...lines, canvas.paint('bold', wrap(`Audit: ${findingCounts(findings)}${hint}.`, canvas.columns, '  '))].join(
-    '\n',
-  )
+  return [
+    ...lines,
+    canvas.paint('bold', wrap(`Audit: ${formatFindingCounts(findings)}${hint}.`, canvas.columns, '  ')),
+  ].join('\n')
 }
 
 export function findingLines(findings: readonly AuditFinding[], canvas: Canvas, all = true): string[] {
-  return findingGroups(findings).flatMap((those) => findingGroupLines(those, canvas, all))
+  return groupFindings(findings).flatMap((group) => findingGroupLines(group, canvas, all))
 }
 
-function findingGroupLines(those: readonly AuditFinding[], { paint, columns }: Canvas, all: boolean): string[] {
-  const [found] = those
-  if (found === undefined) return []
-  const { severity, code, why } = found
-  const titles = those.map((finding) => {
-    const place = findingLocation(finding)
-    const where = place === '' ? '' : `${sanitizeLine(place)} `
+function findingGroupLines(group: readonly AuditFinding[], { paint, columns }: Canvas, all: boolean): string[] {
+  const [first] = group
+  if (first === undefined) return []
+  const { severity, code, why } = first
+  const titles = group.map((finding) => {
+    const location = formatFindingLocation(finding)
+    const locationPrefix = location === '' ? '' : `${sanitizeLine(location)} `
     return wrap(
-      `${paint(STYLES[severity], severity)} ${where}${code}: ${sanitizeLine(finding.sentence)}`,
+      `${paint(SEVERITY_STYLES[severity], severity)} ${locationPrefix}${code}: ${sanitizeLine(finding.sentence)}`,
       columns,
       '  ',
     )
   })
   if (severity === 'info' && !all) return titles
   // Findings with the same explanation can have different remedies, because a remedy may include the node name.
-  const remedies = new Set(those.map(({ remedy }) => remedy))
+  const remedies = new Set(group.map(({ remedy }) => remedy))
   return [
     ...titles,
     wrap(`  Why: ${sanitizeLine(why)}`, columns, '       '),

@@ -1,7 +1,7 @@
 import { expect, test } from 'vitest'
 import type { Backups } from '../../api/backups.ts'
 import type { CheckResult } from '../../api/checks.ts'
-import { painter } from '../text/paint.ts'
+import { createPainter } from '../text/paint.ts'
 import { renderBackups } from './backups.ts'
 
 const hoursAgo = (hours: number) => ({ at: '2026-01-01T00:00:00.000Z', agoMs: hours * 3_600_000 })
@@ -17,7 +17,7 @@ const DATASTORES: CheckResult = {
 test('`backups` lists the guests that need attention first, and says what it cannot check', () => {
   const guests = [guest(100, { lastGood: hoursAgo(5) }), guest(101, { state: 'overdue', sentence: 'It did not run.' })]
   const jobs = [{ cluster: 'home', id: 'old', enabled: false, guests: 0, state: 'exempt' } as const]
-  const text = renderBackups({ guests, jobs, checks: [DATASTORES] }, { paint: painter(false), columns: 80 })
+  const text = renderBackups({ guests, jobs, checks: [DATASTORES] }, { paint: createPainter(false), columns: 80 })
   expect(text.replaceAll(/ +/g, ' ').split('\n')).toEqual([
     'GUEST NODE STATE LAST GOOD REMARKS',
     'vm101 (101) pve1 overdue - It did not run.',

@@ -1,11 +1,11 @@
-import { BACKUP_STATE_WORDS, type BackupState, type Backups } from '../../api/backups.ts'
+import { BACKUP_STATE_LABELS, type BackupState, type Backups } from '../../api/backups.ts'
 import type { CheckResult } from '../../api/checks.ts'
+import { formatByteSize, formatDurationText, formatLocalTime, formatPercentage } from '../../api/text/format.ts'
 import type { FutureTime, PastTime } from '../../api/values.ts'
-import { durationText, formatByteSize, formatPercentage, localTime } from '../../api/words/format.ts'
 import { wrap } from '../../core/layout.ts'
 import type { Canvas } from '../text/canvas.ts'
 import { sanitizeLine } from '../text/paint.ts'
-import { type Cell, table } from '../text/table.ts'
+import { type Cell, renderTable } from '../text/table.ts'
 
 const GUEST_COLUMNS = [
   { title: 'GUEST' },
@@ -15,7 +15,7 @@ const GUEST_COLUMNS = [
   { title: 'LAST GOOD', right: true },
   { title: 'NEXT', right: true, spare: 3 },
   { title: 'STORAGE', spare: 4 },
-  { title: 'REMARKS', prose: true },
+  { title: 'REMARKS', isFreeText: true },
 ] as const
 
 const JOB_COLUMNS = [
@@ -29,61 +29,68 @@ const JOB_COLUMNS = [
   { title: 'NEXT', right: true, spare: 3 },
 ] as const
 
-const STYLES = { ok: 'green', warning: 'yellow', dim: 'dim' } as const
+const TONE_STYLES = { ok: 'green', warning: 'yellow', dim: 'dim' } as const
 const MINUTE_MS = 60_000
 
 function stateCell(state: BackupState): Cell {
-  const { text, tone } = BACKUP_STATE_WORDS[state]
-  return { text, style: STYLES[tone] }
+  const { text, tone } = BACKUP_STATE_LABELS[state]
+  return { text, style: TONE_STYLES[tone] }
 }
 
-const roughly = (ms: number) => durationText(ms < MINUTE_MS ? ms : Math.floor(ms / MINUTE_MS) * MINUTE_MS)
-const agoText = (time?: PastTime) => (time === undefined ? '-' : `${roughly(time.agoMs)} ago`)
-const inText = (time?: FutureTime) => (time === undefined ? '' : `in ${roughly(time.inMs)}`)
+const formatApproximateDuration = (ms: number) =>
+  formatDurationText(ms < MINUTE_MS ? ms : Math.floor(ms / MINUTE_MS) * MINUTE_MS)
+const formatPastTime = (time?: PastTime) => (time === undefined ? '-' : `${formatApproximateDuration(time.agoMs)} ago`)
+const formatFutureTime = (time?: FutureTime) => (time === undefined ? '' : `in ${formatApproximateDuration(time.inMs)}`)
 
 /** Renders the guests, the jobs and each Backup Server. Guests that need attention are listed first. */
 export function renderBackups({ guests, jobs, checks }: Backups & { checks: CheckResult[] }, canvas: Canvas): string {
-  const isSeveral = new Set([...guests, ...jobs].map(({ cluster }) => cluster)).size > 1
-  const rank = ({ state }: Backups['guests'][number]) => Number(BACKUP_STATE_WORDS[state].tone !== 'warning')
+  const hasMultipleClusters = new Set([...guests, ...jobs].map(({ cluster }) => cluster)).size > 1
+  const rank = ({ state }: Backups['guests'][number]) => Number(BACKUP_STATE_LABELS[state].tone !== 'warning')
   const guestRows = guests
     .toSorted((a, b) => rank(a) - rank(b))
     .map((guest) => [
       `${guest.name} (${guest.vmid})`,
-      isSeveral ? guest.cluster : '',
+      hasMultipleClusters ? guest.cluster : '',
       guest.node,
       stateCell(guest.state),
-      agoText(guest.lastGood),
-      inText(guest.next),
+      formatPastTime(guest.lastGood),
+      formatFutureTime(guest.next),
       [...new Set(guest.jobs.flatMap(({ storage }) => storage ?? []))].join(', '),
       guest.sentence ?? '',
     ])
   const jobRows = jobs.map((job): Cell[] => [
     job.id,
-    isSeveral ? job.cluster : '',
+    hasMultipleClusters ? job.cluster : '',
     job.schedule ?? '',
     job.storage ?? '',
     job.enabled ? String(job.guests) : '',
     job.enabled ? stateCell(job.state) : { text: 'disabled', style: 'dim' },
-    agoText(job.lastRun),
-    inText(job.next),
+    formatPastTime(job.lastRun),
+    formatFutureTime(job.next),
   ])
-  const ofClusters = checks.filter(({ sourceKind }) => sourceKind === 'cluster')
-  const unlisted = ofClusters.filter(({ name }) => name === 'backup-duration')
-  const ofServers = checks.filter(({ sourceKind, name }) => sourceKind !== 'cluster' && name !== 'blind-spots')
-  const parts = [
-    guests.length > 0 ? table(GUEST_COLUMNS, guestRows, canvas) : ofClusters.slice(0, 1).map(() => 'No guests found.'),
-    jobs.length > 0 ? table(JOB_COLUMNS, jobRows, canvas) : [],
-    warnings([...unlisted.flatMap(findingsOf), ...ofClusters.flatMap(blindSpotsOf)], canvas),
-    ...ofServers.map((check) => serverSection(check, canvas)),
+  const clusterChecks = checks.filter(({ sourceKind }) => sourceKind === 'cluster')
+  const durationChecks = clusterChecks.filter(({ name }) => name === 'backup-duration')
+  const serverChecks = checks.filter(({ sourceKind, name }) => sourceKind !== 'cluster' && name !== 'blind-spots')
+  const sections = [
+    guests.length > 0
+      ? renderTable(GUEST_COLUMNS, guestRows, canvas)
+      : clusterChecks.slice(0, 1).map(() => 'No guests found.'),
+    jobs.length > 0 ? renderTable(JOB_COLUMNS, jobRows, canvas) : [],
+    warningLines(
+      [...durationChecks.flatMap(listFindingMessages), ...clusterChecks.flatMap(listUncheckedMessages)],
+      canvas,
+    ),
+    ...serverChecks.map((check) => serverSection(check, canvas)),
   ]
-  return parts.flatMap((lines) => (lines.length === 0 ? [] : lines.join('\n'))).join('\n\n')
+  return sections.flatMap((lines) => (lines.length === 0 ? [] : lines.join('\n'))).join('\n\n')
 }
 
-const findingsOf = ({ findings }: CheckResult) => findings.map(({ sentence }) => sentence)
-const blindSpotsOf = ({ unwatched }: CheckResult) => unwatched.map(({ what, why }) => `Cannot check ${what}. ${why}`)
+const listFindingMessages = ({ findings }: CheckResult) => findings.map(({ sentence }) => sentence)
+const listUncheckedMessages = ({ unwatched }: CheckResult) =>
+  unwatched.map(({ what, why }) => `Cannot check ${what}. ${why}`)
 
-function warnings(sentences: readonly string[], { paint, columns }: Canvas): string[] {
-  return [...new Set(sentences)].map((sentence) => paint('yellow', wrap(sanitizeLine(sentence), columns, '  ')))
+function warningLines(messages: readonly string[], { paint, columns }: Canvas): string[] {
+  return [...new Set(messages)].map((sentence) => paint('yellow', wrap(sanitizeLine(sentence), columns, '  ')))
 }
 
 function serverSection(check: CheckResult, canvas: Canvas): string[] {
@@ -99,18 +106,23 @@ function serverSection(check: CheckResult, canvas: Canvas): string[] {
     row.state === 'failing'
       ? { text: 'warning', style: 'yellow' }
       : stateCell(row.state === 'not-applicable' ? 'exempt' : row.state),
-    ...labels.map((label) => valueText(row.values.find((value) => value.label === label))),
+    ...labels.map((label) => formatCheckValue(row.values.find((value) => value.label === label))),
   ])
-  const notes = warnings([...findingsOf(check), ...blindSpotsOf(check)], canvas)
+  const notes = warningLines([...listFindingMessages(check), ...listUncheckedMessages(check)], canvas)
   return [
     canvas.paint('bold', sanitizeLine(`${title} on ${source}`)),
-    ...(rows.length > 0 ? table(columns, cells, canvas) : notes.length > 0 ? [] : ['No data yet.']),
+    ...(rows.length > 0 ? renderTable(columns, cells, canvas) : notes.length > 0 ? [] : ['No data yet.']),
     ...notes,
   ]
 }
 
-function valueText({ text = '', ratio, bytes, timeMs }: Partial<CheckResult['rows'][number]['values'][number]> = {}) {
+function formatCheckValue({
+  text = '',
+  ratio,
+  bytes,
+  timeMs,
+}: Partial<CheckResult['rows'][number]['values'][number]> = {}) {
   if (ratio !== undefined) return formatPercentage(ratio)
   if (bytes !== undefined) return formatByteSize(bytes)
-  return timeMs === undefined ? text : localTime(new Date(timeMs).toISOString())
+  return timeMs === undefined ? text : formatLocalTime(new Date(timeMs).toISOString())
 }

@@ -2,13 +2,13 @@ import { afterAll, beforeAll, describe, expect, it } from 'vitest'
 import { NOON } from '../../../test/faces/clock.ts'
 import { cutOffViews, healthyViews, nodeDownViews } from '../../../test/faces/cluster-situation.ts'
 import { atEveryWidth } from '../../../test/faces/screens.ts'
-import { cluster as clusterSchema, guests as guestsSchema } from '../../api/cluster.ts'
-import { describeQuorum } from '../../api/words/cluster.ts'
+import { clusterSchema, guestListSchema as guestsSchema } from '../../api/cluster.ts'
+import { describeQuorum } from '../../api/text/cluster.ts'
 import { buildClusterModel } from '../../core/cluster/model.ts'
 import type { ClusterViews, GuestRow, NodeView } from '../../core/cluster/types.ts'
-import { clusterOf, guestCountSummaryOf, guestsOf } from '../../http/views/cluster.ts'
+import { summarizeGuestCounts, toClusterView, toGuestsView } from '../../http/views/cluster.ts'
 import type { Canvas } from '../text/canvas.ts'
-import { painter } from '../text/paint.ts'
+import { createPainter } from '../text/paint.ts'
 import { renderCluster } from './cluster.ts'
 import { renderGuests } from './guests.ts'
 
@@ -21,13 +21,13 @@ afterAll(() => {
   else process.env.TZ = zone
 })
 
-const paint = painter(false)
+const paint = createPainter(false)
 const golden = (name: string) => new URL(`../../../test/golden/cli/${name}.txt`, import.meta.url).pathname
 const screen = (views: ClusterViews) => (canvas: Canvas) =>
-  renderCluster(clusterSchema.parse(clusterOf(buildClusterModel(views, NOON))), canvas)
+  renderCluster(clusterSchema.parse(toClusterView(buildClusterModel(views, NOON))), canvas)
 const guestList = (views: ClusterViews) => (canvas: Canvas) => {
   const model = buildClusterModel(views, NOON)
-  return renderGuests([{ ...guestsSchema.parse(guestsOf(model)), brief: guestCountSummaryOf(model) }], canvas)
+  return renderGuests([{ ...guestsSchema.parse(toGuestsView(model)), brief: summarizeGuestCounts(model) }], canvas)
 }
 
 /** Only pve3 responds, and it has no quorum. */

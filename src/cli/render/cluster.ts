@@ -4,20 +4,20 @@ import {
   describeClusterState,
   describeHa,
   describeQdeviceFailure,
-  guestsLine,
+  formatGuestCounts,
   isHaUnused,
-} from '../../api/words/cluster.ts'
-import { count, durationText, formatPercentage, formatUsage } from '../../api/words/format.ts'
+} from '../../api/text/cluster.ts'
+import { formatCount, formatDurationText, formatPercentage, formatUsage } from '../../api/text/format.ts'
 import { wrap } from '../../core/layout.ts'
 import type { Canvas } from '../text/canvas.ts'
 import { type Paint, type Style, sanitizeLine } from '../text/paint.ts'
-import { type Cell, table } from '../text/table.ts'
+import { type Cell, renderTable } from '../text/table.ts'
 
 /** Renders an overview of one cluster, with its problems first. */
 export function renderCluster(cluster: Cluster, canvas: Canvas): string {
   const { paint } = canvas
   const sections: (readonly string[])[] = [
-    [...problemLines(cluster, canvas), headline(cluster, canvas), ...summaryLines(cluster, canvas)],
+    [...problemLines(cluster, canvas), clusterHeading(cluster, canvas), ...summaryLines(cluster, canvas)],
     nodeTable(cluster, canvas),
     titledSection('Not read', readErrorLines(cluster.notRead, canvas), paint),
     titledSection('Storage', storageTable(cluster, canvas), paint),
@@ -30,13 +30,13 @@ export function renderCluster(cluster: Cluster, canvas: Canvas): string {
     .join('\n\n')
 }
 
-function problemLines({ troubles: all = [] }: Cluster, { paint, columns }: Canvas): string[] {
-  return all.map(({ severity, sentence }) =>
+function problemLines({ troubles: problems = [] }: Cluster, { paint, columns }: Canvas): string[] {
+  return problems.map(({ severity, sentence }) =>
     paint(severity === 'critical' ? 'red' : 'yellow', wrap(sanitizeLine(sentence), columns, '  ')),
   )
 }
 
-function headline(cluster: Cluster, { paint, columns }: Canvas): string {
+function clusterHeading(cluster: Cluster, { paint, columns }: Canvas): string {
   const { name, nodes } = cluster
   if (nodes.length === 0) return paint('bold', sanitizeLine(`Cluster ${name}`))
   return wrap(
@@ -46,17 +46,17 @@ function headline(cluster: Cluster, { paint, columns }: Canvas): string {
   )
 }
 
-function summaryLines({ quorum, ha, ceph, guests, troubles: listed }: Cluster, { paint, columns }: Canvas): string[] {
-  const isOdd = quorum !== undefined && quorum.qdevice !== 'none' && quorum.qdevice !== 'connected'
+function summaryLines({ quorum, ha, ceph, guests, troubles: problems }: Cluster, { paint, columns }: Canvas): string[] {
+  const hasQdeviceFailure = quorum !== undefined && quorum.qdevice !== 'none' && quorum.qdevice !== 'connected'
   const lines: (readonly [string, string])[] = [
-    ...(isOdd ? [['QDevice', describeQdeviceFailure(quorum, paint)] as const] : []),
-    ...(guests.total + guests.templates === 0 ? [] : [['Guests', guestsLine(guests, paint)] as const]),
-    ...(ha === undefined || isHaUnused(ha) ? [] : [['HA', describeHa(ha, listed !== undefined, paint)] as const]),
+    ...(hasQdeviceFailure ? [['QDevice', describeQdeviceFailure(quorum, paint)] as const] : []),
+    ...(guests.total + guests.templates === 0 ? [] : [['Guests', formatGuestCounts(guests, paint)] as const]),
+    ...(ha === undefined || isHaUnused(ha) ? [] : [['HA', describeHa(ha, problems !== undefined, paint)] as const]),
     ...(ceph === undefined ? [] : [['Ceph', describeCeph(ceph, paint)] as const]),
   ]
   const width = Math.max(0, ...lines.map(([title]) => title.length))
   const indent = ' '.repeat(width + 4)
-  return lines.map(([title, words]) => wrap(`  ${title.padEnd(width)}  ${words}`, columns, indent))
+  return lines.map(([title, text]) => wrap(`  ${title.padEnd(width)}  ${text}`, columns, indent))
 }
 
 /**
@@ -69,17 +69,18 @@ const MAX_LISTED_SECTIONS = 4
  * Lists the data that could not be read, one line per node and error. Features that a node lacks, such as Ceph, are
  * left out.
  */
-function readErrorLines(all: readonly ClusterReadFailure[], { paint, columns }: Canvas): string[] {
-  const missed = all.filter(({ code }) => code !== 'not-supported')
-  const grouped = Map.groupBy(missed, ({ node, code }) => `${node}\n${code}`)
-  return [...grouped.values()].map((those) => {
-    const [{ node, code, sentence } = { node: '', code: '', sentence: '' }] = those
-    const sections = those.flatMap(({ section }) => section ?? [])
-    const isMost = sections.length > MAX_LISTED_SECTIONS
-    const parts = sections.length === 0 ? '' : ` (${isMost ? `${sections.length} parts` : sections.join(', ')})`
-    const ages = those.flatMap(({ lastReadAgeMs }) => lastReadAgeMs ?? [])
-    const last = ages.length === 0 ? 'never read' : `last read ${durationText(Math.max(...ages))} ago`
-    const text = `${sanitizeLine(node)}${parts}: ${paint('yellow', code)}, ${last}: ${sanitizeLine(sentence)}`
+function readErrorLines(failures: readonly ClusterReadFailure[], { paint, columns }: Canvas): string[] {
+  const readErrors = failures.filter(({ code }) => code !== 'not-supported')
+  const grouped = Map.groupBy(readErrors, ({ node, code }) => `${node}\n${code}`)
+  return [...grouped.values()].map((group) => {
+    const [{ node, code, sentence } = { node: '', code: '', sentence: '' }] = group
+    const sections = group.flatMap(({ section }) => section ?? [])
+    const tooManyToList = sections.length > MAX_LISTED_SECTIONS
+    const sectionsText =
+      sections.length === 0 ? '' : ` (${tooManyToList ? `${sections.length} parts` : sections.join(', ')})`
+    const ages = group.flatMap(({ lastReadAgeMs }) => lastReadAgeMs ?? [])
+    const lastReadText = ages.length === 0 ? 'never read' : `last read ${formatDurationText(Math.max(...ages))} ago`
+    const text = `${sanitizeLine(node)}${sectionsText}: ${paint('yellow', code)}, ${lastReadText}: ${sanitizeLine(sentence)}`
     return `  ${wrap(text, columns === 0 ? 0 : columns - 2, '    ')}`
   })
 }
@@ -99,7 +100,7 @@ const COLUMNS = [
   { title: 'MEMORY', right: true, spare: 2 },
   { title: 'ROOT', right: true, spare: 4 },
   { title: 'LRM', spare: 6 },
-  { title: 'REMARKS', prose: true },
+  { title: 'REMARKS', isFreeText: true },
 ] as const
 
 /**
@@ -109,7 +110,7 @@ const COLUMNS = [
 function nodeTable({ nodes }: Cluster, canvas: Canvas): string[] {
   const rank = ({ online }: ClusterNode) => (online === false ? 0 : online === null ? 1 : 2)
   const ordered = nodes.toSorted((a, b) => rank(a) - rank(b))
-  return nodes.length === 0 ? [] : table(COLUMNS, ordered.map(nodeRow), canvas)
+  return nodes.length === 0 ? [] : renderTable(COLUMNS, ordered.map(nodeRow), canvas)
 }
 
 function nodeRow(node: ClusterNode): Cell[] {
@@ -118,13 +119,13 @@ function nodeRow(node: ClusterNode): Cell[] {
     nodeStateCell(node),
     seenByCell(node),
     ownViewCell(node),
-    node.uptimeS === undefined ? '' : durationText(node.uptimeS * 1000),
+    node.uptimeS === undefined ? '' : formatDurationText(node.uptimeS * 1000),
     node.version ?? '',
     node.cpuRatio === undefined ? '' : formatPercentage(node.cpuRatio),
     usageCell(node.memoryBytes, node.memoryMaxBytes),
     usageCell(node.rootUsedBytes, node.rootTotalBytes),
     lrmStateCell(node),
-    { text: nodeRemarks(node).join('; '), style: 'yellow' },
+    { text: nodeNotes(node).join('; '), style: 'yellow' },
   ]
 }
 
@@ -135,12 +136,12 @@ function nodeStateCell({ online, inMaintenance }: ClusterNode): Cell {
 }
 
 /** Lists which other nodes see this node as online and which do not. The cell is empty if all of them do. */
-function seenByCell({ seenBy: seers, notSeenBy }: ClusterNode): Cell {
-  if (seers.length + notSeenBy.length === 0) return 'unknown'
+function seenByCell({ seenBy: seenByNodes, notSeenBy }: ClusterNode): Cell {
+  if (seenByNodes.length + notSeenBy.length === 0) return 'unknown'
   if (notSeenBy.length === 0) return ''
   return {
-    text: seers.length === 0 ? 'none' : `${seers.join(', ')}; not by ${notSeenBy.join(', ')}`,
-    style: seers.length === 0 ? 'red' : 'yellow',
+    text: seenByNodes.length === 0 ? 'none' : `${seenByNodes.join(', ')}; not by ${notSeenBy.join(', ')}`,
+    style: seenByNodes.length === 0 ? 'red' : 'yellow',
   }
 }
 
@@ -153,14 +154,14 @@ const OWN_VIEW_STYLE: Readonly<Record<ClusterNode['standing'], Style | undefined
 
 function ownViewCell({ standing, viewAgeMs }: ClusterNode): Cell {
   if (standing === 'fresh') return ''
-  const age = viewAgeMs === undefined ? '' : durationText(viewAgeMs)
+  const age = viewAgeMs === undefined ? '' : formatDurationText(viewAgeMs)
   const text = standing === 'silent' ? 'never read' : standing === 'no-quorum' ? 'no quorum' : `stale ${age}`
   return { text, style: OWN_VIEW_STYLE[standing] }
 }
 
-function usageCell(part: number | undefined, whole: number | undefined): Cell {
-  if (part === undefined || whole === undefined || whole === 0) return ''
-  return { text: formatUsage(part, whole), style: part / whole > 0.9 ? 'red' : undefined }
+function usageCell(usedBytes: number | undefined, totalBytes: number | undefined): Cell {
+  if (usedBytes === undefined || totalBytes === undefined || totalBytes === 0) return ''
+  return { text: formatUsage(usedBytes, totalBytes), style: usedBytes / totalBytes > 0.9 ? 'red' : undefined }
 }
 
 function lrmStateCell({ lrm }: ClusterNode): Cell {
@@ -169,12 +170,12 @@ function lrmStateCell({ lrm }: ClusterNode): Cell {
   return lrm.watchdog === 'active' ? `${lrm.state}, watchdog` : lrm.state === 'idle' ? '' : lrm.state
 }
 
-function nodeRemarks(node: ClusterNode): string[] {
+function nodeNotes(node: ClusterNode): string[] {
   return [
     node.losingCostsQuorum === true ? 'needed for quorum' : '',
     node.haState === undefined || node.haState === 'online' ? '' : `HA: ${node.haState}`,
     node.rebootRequired === true ? 'reboot required' : '',
-    (node.updatesPending ?? 0) > 0 ? count(node.updatesPending ?? 0, 'update') : '',
+    (node.updatesPending ?? 0) > 0 ? formatCount(node.updatesPending ?? 0, 'update') : '',
     Math.abs(node.clockOffsetS ?? 0) >= 1 ? `clock ${node.clockOffsetS?.toFixed(1)} s off` : '',
   ].filter((text) => text !== '')
 }
@@ -191,44 +192,46 @@ function storageTable({ storages }: Cluster, canvas: Canvas): string[] {
     { title: '', right: true },
   ]
   const groups = Map.groupBy(storages, ({ storage, node, shared }) => (shared ? storage : `${storage}\n${node}`))
-  const odd = (those: readonly ClusterStorage[]) => those.some(({ active }) => active !== true)
+  const hasInactiveNode = (group: readonly ClusterStorage[]) => group.some(({ active }) => active !== true)
   const ordered = [...groups.values()].toSorted(
-    (a, b) => Number(odd(b)) - Number(odd(a)) || usageInTenths(b) - usageInTenths(a),
+    (a, b) => Number(hasInactiveNode(b)) - Number(hasInactiveNode(a)) || usageInTenths(b) - usageInTenths(a),
   )
-  return table(columns, ordered.map(storageRow), canvas)
+  return renderTable(columns, ordered.map(storageRow), canvas)
 }
 
 /**
  * Returns the storage usage rounded to tenths, so that sorting keeps storages with similar usage in their original
  * order.
  */
-function usageInTenths(those: readonly ClusterStorage[]): number {
+function usageInTenths(group: readonly ClusterStorage[]): number {
   return Math.max(
-    ...those.map(({ usedBytes, totalBytes }) => (totalBytes === 0 ? 0 : Math.round((10 * usedBytes) / totalBytes))),
+    ...group.map(({ usedBytes, totalBytes }) => (totalBytes === 0 ? 0 : Math.round((10 * usedBytes) / totalBytes))),
   )
 }
 
-function storageRow(those: readonly ClusterStorage[]): Cell[] {
-  const known = those.find(({ active, totalBytes }) => active === true && totalBytes > 0) ?? those[0]
-  if (known === undefined) return []
-  const { usedBytes, totalBytes } = known
+function storageRow(group: readonly ClusterStorage[]): Cell[] {
+  const representative = group.find(({ active, totalBytes }) => active === true && totalBytes > 0) ?? group[0]
+  if (representative === undefined) return []
+  const { usedBytes, totalBytes } = representative
   const ratio = totalBytes === 0 ? 0 : usedBytes / totalBytes
   return [
-    known.storage,
-    those.length === 1 ? known.node : 'shared',
-    known.type,
-    storageState(those),
+    representative.storage,
+    group.length === 1 ? representative.node : 'shared',
+    representative.type,
+    storageStateCell(group),
     totalBytes === 0 ? '' : formatUsage(usedBytes, totalBytes),
-    totalBytes === 0 ? '' : { text: `${Math.floor(ratio * 100)} %`, style: known.full === true ? 'red' : undefined },
+    totalBytes === 0
+      ? ''
+      : { text: `${Math.floor(ratio * 100)} %`, style: representative.full === true ? 'red' : undefined },
   ]
 }
 
-function storageState(those: readonly ClusterStorage[]): Cell {
-  const missing = those.filter(({ active }) => active === false).map(({ node }) => node)
-  if (missing.length > 0) {
-    return { text: those.length === 1 ? 'INACTIVE' : `INACTIVE on ${missing.join(', ')}`, style: 'red' }
+function storageStateCell(group: readonly ClusterStorage[]): Cell {
+  const inactiveNodes = group.filter(({ active }) => active === false).map(({ node }) => node)
+  if (inactiveNodes.length > 0) {
+    return { text: group.length === 1 ? 'INACTIVE' : `INACTIVE on ${inactiveNodes.join(', ')}`, style: 'red' }
   }
-  return those.every(({ active }) => active === null) ? { text: 'unknown', style: 'yellow' } : ''
+  return group.every(({ active }) => active === null) ? { text: 'unknown', style: 'yellow' } : ''
 }
 
 function replicationTable({ replication }: Cluster, canvas: Canvas): string[] {
@@ -238,13 +241,13 @@ function replicationTable({ replication }: Cluster, canvas: Canvas): string[] {
     { title: 'FROM' },
     { title: 'TO' },
     { title: 'LAST' },
-    { title: 'STATE', prose: true },
+    { title: 'STATE', isFreeText: true },
   ]
   const rows = replication.map(({ id, source, target, lastSync, failures, error, idle }): Cell[] => [
     id,
     source,
     target,
-    lastSync === undefined ? { text: 'never', style: 'yellow' } : `${durationText(lastSync.agoMs)} ago`,
+    lastSync === undefined ? { text: 'never', style: 'yellow' } : `${formatDurationText(lastSync.agoMs)} ago`,
     idle !== undefined
       ? idle
       : failures === 0
@@ -254,7 +257,7 @@ function replicationTable({ replication }: Cluster, canvas: Canvas): string[] {
             style: 'red',
           },
   ])
-  return table(columns, rows, canvas)
+  return renderTable(columns, rows, canvas)
 }
 
 function taskTable({ tasks }: Cluster, canvas: Canvas): string[] {
@@ -266,6 +269,12 @@ function taskTable({ tasks }: Cluster, canvas: Canvas): string[] {
     { title: 'BY', spare: 1 },
     { title: 'FOR', right: true },
   ]
-  const rows = tasks.map(({ node, type, id, user, started }) => [node, type, id, user, durationText(started.agoMs)])
-  return table(columns, rows, canvas)
+  const rows = tasks.map(({ node, type, id, user, started }) => [
+    node,
+    type,
+    id,
+    user,
+    formatDurationText(started.agoMs),
+  ])
+  return renderTable(columns, rows, canvas)
 }

@@ -1,5 +1,5 @@
 import type { Event } from '../../api/events.ts'
-import { clockTime, localTime } from '../../api/words/format.ts'
+import { formatClockTime, formatLocalTime } from '../../api/text/format.ts'
 import { wrap } from '../../core/layout.ts'
 import type { Canvas } from '../text/canvas.ts'
 import { SEVERITY_STYLE, sanitizeLine } from '../text/paint.ts'
@@ -14,15 +14,15 @@ const MIN_WIDE_LAYOUT_COLUMNS = 110
 export function eventLine(event: Event, { paint, columns }: Canvas, form: 'dated' | 'clock' = 'dated'): string {
   const { at, severity, code, sentence } = event
   const style = SEVERITY_STYLE[severity]
-  const time = form === 'dated' ? localTime(at) : clockTime(at)
+  const time = form === 'dated' ? formatLocalTime(at) : formatClockTime(at)
   if (columns === 0 || columns >= MIN_WIDE_LAYOUT_COLUMNS) {
-    const before = [time, severity.padEnd(8), code.padEnd(20)]
-    const painted = [paint('dim', time), paint(style, severity.padEnd(8)), paint('dim', code.padEnd(20))]
-    const indent = ' '.repeat(before.join('  ').length + 2)
-    return wrap([...painted, sanitizeLine(sentence)].join('  '), columns, indent)
+    const prefixColumns = [time, severity.padEnd(8), code.padEnd(20)]
+    const paintedColumns = [paint('dim', time), paint(style, severity.padEnd(8)), paint('dim', code.padEnd(20))]
+    const indent = ' '.repeat(prefixColumns.join('  ').length + 2)
+    return wrap([...paintedColumns, sanitizeLine(sentence)].join('  '), columns, indent)
   }
-  const short = form === 'dated' ? time.slice(5, 16) : time
-  const grave = severity === 'warning' || severity === 'critical' ? `${paint(style, `${severity}:`)} ` : ''
-  const text = `${paint('dim', short)}  ${grave}${sanitizeLine(sentence)} ${paint('dim', `(${code})`)}`
-  return wrap(text, columns, ' '.repeat(short.length + 2))
+  const shortTimestamp = form === 'dated' ? time.slice(5, 16) : time
+  const severityPrefix = severity === 'warning' || severity === 'critical' ? `${paint(style, `${severity}:`)} ` : ''
+  const text = `${paint('dim', shortTimestamp)}  ${severityPrefix}${sanitizeLine(sentence)} ${paint('dim', `(${code})`)}`
+  return wrap(text, columns, ' '.repeat(shortTimestamp.length + 2))
 }

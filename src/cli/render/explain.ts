@@ -1,17 +1,17 @@
 import type { HostReport } from '../../api/status.ts'
 import {
-  blockingGuardsOf,
   describeFailedRounds,
-  isHealthy,
-  PROBE_RESULTS,
-  powerSentences,
-} from '../../api/words/explain.ts'
-import { appendDeadline, durationText } from '../../api/words/format.ts'
-import { requestLines } from '../../api/words/power.ts'
+  describeHostPower,
+  isHostHealthy,
+  listBlockingGuards,
+  PROBE_RESULT_LABELS,
+} from '../../api/text/explain.ts'
+import { appendDeadline, formatDurationText } from '../../api/text/format.ts'
+import { describePowerRequests } from '../../api/text/power.ts'
 import { wrap } from '../../core/layout.ts'
 import type { Canvas } from '../text/canvas.ts'
 import { VERDICT_STYLE } from '../text/paint.ts'
-import { table } from '../text/table.ts'
+import { renderTable } from '../text/table.ts'
 import { operationLines } from './power.ts'
 
 const RESULT_STYLE = { life: 'green', silence: 'red', 'probe-broken': 'yellow' } as const
@@ -22,23 +22,26 @@ const RESULT_STYLE = { life: 'green', silence: 'red', 'probe-broken': 'yellow' }
  */
 export function renderExplanation(report: HostReport, canvas: Canvas, allGuards = false): string {
   const { paint, columns } = canvas
-  const inside = { paint, columns: columns === 0 ? 0 : columns - 2 }
-  const line = (text: string) => `  ${wrap(text, inside.columns, '    ')}`
-  const holding = blockingGuardsOf(report, allGuards)
-  const passed = allGuards ? report.guards.filter(({ holds }) => !holds) : []
+  const innerCanvas = { paint, columns: columns === 0 ? 0 : columns - 2 }
+  const line = (text: string) => `  ${wrap(text, innerCanvas.columns, '    ')}`
+  const blockingGuards = listBlockingGuards(report, allGuards)
+  const passedGuards = allGuards ? report.guards.filter(({ holds }) => !holds) : []
   const sections: (readonly [string, readonly string[]])[] = [
     [
       'Guards blocking a power cycle',
-      holding.map(({ code, sentence }) => line(`${paint('yellow', code)}: ${sentence}`)),
+      blockingGuards.map(({ code, sentence }) => line(`${paint('yellow', code)}: ${sentence}`)),
     ],
     [
       'In progress',
-      report.operations.flatMap((operation) => operationLines(operation, inside).map((text) => `  ${text}`)),
+      report.operations.flatMap((operation) => operationLines(operation, innerCanvas).map((text) => `  ${text}`)),
     ],
-    ['Evidence', probeResultLines(report, inside).map((text) => `  ${text}`)],
-    ['Power', powerSentences(report).map(line)],
-    ['Requests', requestLines(report.requests).map(line)],
-    ['Guards that are not blocking', passed.map(({ code, sentence }) => line(`${paint('dim', code)}: ${sentence}`))],
+    ['Evidence', probeResultLines(report, innerCanvas).map((text) => `  ${text}`)],
+    ['Power', describeHostPower(report).map(line)],
+    ['Requests', describePowerRequests(report.requests).map(line)],
+    [
+      'Guards that are not blocking',
+      passedGuards.map(({ code, sentence }) => line(`${paint('dim', code)}: ${sentence}`)),
+    ],
   ]
   return [
     hostHeading(report, canvas),
@@ -49,7 +52,7 @@ export function renderExplanation(report: HostReport, canvas: Canvas, allGuards 
 }
 
 function hostHeading({ host }: HostReport, { paint, columns }: Canvas): string {
-  const since = host.since === undefined ? '' : ` for ${durationText(host.since.agoMs)}`
+  const since = host.since === undefined ? '' : ` for ${formatDurationText(host.since.agoMs)}`
   const verdict = paint(VERDICT_STYLE[host.verdict], host.verdict)
   const next = host.next === undefined ? 'No information yet.' : appendDeadline(host.next.sentence, host.next.due)
   return [
@@ -58,7 +61,7 @@ function hostHeading({ host }: HostReport, { paint, columns }: Canvas): string {
       columns,
       '  ',
     ),
-    ...(isHealthy(host) && host.next?.due === undefined ? [] : [wrap(`Next: ${next}`, columns, '  ')]),
+    ...(isHostHealthy(host) && host.next?.due === undefined ? [] : [wrap(`Next: ${next}`, columns, '  ')]),
   ].join('\n')
 }
 
@@ -68,17 +71,17 @@ function probeResultLines({ host }: HostReport, canvas: Canvas): string[] {
     { title: 'RESULT' },
     { title: 'PROVES', spare: 2 },
     { title: 'CHECKED', right: true, spare: 1 },
-    { title: 'DETAIL', prose: true },
+    { title: 'DETAIL', isFreeText: true },
   ]
   const rows = host.probes.map(({ name, says, detail, proves, asked }) => [
     name,
-    says === undefined ? 'not run yet' : { text: PROBE_RESULTS[says], style: RESULT_STYLE[says] },
+    says === undefined ? 'not run yet' : { text: PROBE_RESULT_LABELS[says], style: RESULT_STYLE[says] },
     proves,
-    asked === undefined ? '' : `${durationText(asked.agoMs)} ago`,
+    asked === undefined ? '' : `${formatDurationText(asked.agoMs)} ago`,
     detail ?? '',
   ])
   return [
-    ...table(columns, rows, canvas),
+    ...renderTable(columns, rows, canvas),
     ...describeFailedRounds(host).map((text) => wrap(text, canvas.columns, '  ')),
   ]
 }

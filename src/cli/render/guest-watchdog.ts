@@ -1,7 +1,7 @@
 import type { GuestWatchdogResponse } from '../../api/guest-watchdog.ts'
+import { formatList, guestTitle } from '../../core/format.ts'
 import { guestSetupScript } from '../../core/guests/setup.ts'
 import { wrap } from '../../core/layout.ts'
-import { guestTitle, list } from '../../core/phrase.ts'
 import type { GuestSystem } from '../../core/state/features/guests.ts'
 import type { Canvas } from '../text/canvas.ts'
 import { sanitizeLine } from '../text/paint.ts'
@@ -41,7 +41,8 @@ function deviceText(device: GuestWatchdogResponse['device']): string {
 
 function guestDriverText({ inside, trouble, sentence }: GuestWatchdogResponse): string | undefined {
   if (inside === undefined) return trouble === undefined || sentence.includes(trouble) ? undefined : trouble
-  const blacklisted = inside.blacklists.length === 0 ? 'not blacklisted' : `blacklisted in ${list(inside.blacklists)}`
+  const blacklisted =
+    inside.blacklists.length === 0 ? 'not blacklisted' : `blacklisted in ${formatList(inside.blacklists)}`
   return `kernel ${inside.kernel}, module i6300esb ${inside.module}, ${blacklisted}`
 }
 
@@ -51,13 +52,13 @@ function guestDriverText({ inside, trouble, sentence }: GuestWatchdogResponse): 
  */
 export function renderSetupInstructions(
   { verdict, system, guest, inside }: GuestWatchdogResponse,
-  asked?: GuestSystem,
+  requestedSystem?: GuestSystem,
 ): string {
-  const enable = `proxmox-watchdog guests watchdog enable ${sanitizeLine(guest)}`
-  if (asked === undefined && verdict === 'none') return `\nTo add one: ${enable}\n`
-  if (asked === undefined && (verdict === 'fed' || verdict === 'paused')) return ''
-  const chosen = asked ?? system
-  const where = chosen === undefined ? 'Linux with systemd; see --os for others' : chosen
-  const byAgent = inside === undefined || inside.module === 'missing' ? '' : `\nOr run: ${enable} --inside\n`
-  return `\nTo set up the guest (${where}), run this inside it as an administrator:\n\n${guestSetupScript(chosen)}\n${byAgent}`
+  const enableCommand = `proxmox-watchdog guests watchdog enable ${sanitizeLine(guest)}`
+  if (requestedSystem === undefined && verdict === 'none') return `\nTo add one: ${enableCommand}\n`
+  if (requestedSystem === undefined && (verdict === 'fed' || verdict === 'paused')) return ''
+  const targetSystem = requestedSystem ?? system
+  const systemLabel = targetSystem === undefined ? 'Linux with systemd; see --os for others' : targetSystem
+  const agentHint = inside === undefined || inside.module === 'missing' ? '' : `\nOr run: ${enableCommand} --inside\n`
+  return `\nTo set up the guest (${systemLabel}), run this inside it as an administrator:\n\n${guestSetupScript(targetSystem)}\n${agentHint}`
 }

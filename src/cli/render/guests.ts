@@ -1,10 +1,10 @@
-import type { Guest, GuestCountSummary, Guests } from '../../api/cluster.ts'
-import { guestsLine } from '../../api/words/cluster.ts'
-import { durationText, formatPercentage, formatUsage } from '../../api/words/format.ts'
+import type { Guest, GuestCountSummary, GuestsResponse } from '../../api/cluster.ts'
+import { formatGuestCounts } from '../../api/text/cluster.ts'
+import { formatDurationText, formatPercentage, formatUsage } from '../../api/text/format.ts'
 import { wrap } from '../../core/layout.ts'
 import type { Canvas } from '../text/canvas.ts'
 import { sanitizeLine } from '../text/paint.ts'
-import { type Cell, table } from '../text/table.ts'
+import { type Cell, renderTable } from '../text/table.ts'
 
 const COLUMNS = [
   { title: 'GUEST' },
@@ -16,7 +16,7 @@ const COLUMNS = [
   { title: 'MEMORY', right: true, spare: 2 },
   { title: 'HA', spare: 4 },
   { title: 'TAGS', spare: 5 },
-  { title: 'REMARKS', prose: true },
+  { title: 'REMARKS', isFreeText: true },
 ] as const
 
 /** Renders the guests. Those that are down but should be running come first, and templates come last. */
@@ -27,7 +27,7 @@ export function guestsTable(guests: readonly Guest[], canvas: Canvas): string[] 
     if (guest.running === false) return isDown(guest) ? 0 : 3
     return guest.running === null ? 1 : 2
   }
-  return table(COLUMNS, guests.toSorted((a, b) => rank(a) - rank(b)).map(guestRow), canvas)
+  return renderTable(COLUMNS, guests.toSorted((a, b) => rank(a) - rank(b)).map(guestRow), canvas)
 }
 
 function guestRow(guest: Guest): Cell[] {
@@ -37,12 +37,12 @@ function guestRow(guest: Guest): Cell[] {
     guest.name,
     guest.node,
     guestStateCell(guest),
-    running === true ? durationText(guest.uptimeS * 1000) : '',
+    running === true ? formatDurationText(guest.uptimeS * 1000) : '',
     running === true ? formatPercentage(guest.cpuRatio) : '',
     running === true && guest.memoryMaxBytes > 0 ? formatUsage(guest.memoryBytes, guest.memoryMaxBytes) : '',
     haStateCell(guest),
     guest.tags.join(' '),
-    { text: guestRemarks(guest).join('; '), style: 'yellow' },
+    { text: guestNotes(guest).join('; '), style: 'yellow' },
   ]
 }
 
@@ -66,7 +66,7 @@ function haStateCell({ haState, haRequested }: Guest): Cell {
   return { text: `${haState}, should be ${haRequested}`, style: haState === 'error' ? 'red' : 'yellow' }
 }
 
-function guestRemarks(guest: Guest): string[] {
+function guestNotes(guest: Guest): string[] {
   return [
     guest.lock === undefined ? '' : `locked: ${guest.lock}`,
     guest.task === undefined ? '' : `${guest.task} running`,
@@ -76,11 +76,11 @@ function guestRemarks(guest: Guest): string[] {
 
 /** Renders each cluster's guests with the same counts as the `cluster` command, and warns if the data is stale. */
 export function renderGuests(
-  clusters: readonly (Guests & { readonly brief?: GuestCountSummary | undefined })[],
+  clusters: readonly (GuestsResponse & { readonly brief?: GuestCountSummary | undefined })[],
   canvas: Canvas,
 ): string {
   const { paint, columns } = canvas
-  const parts = clusters.map(({ cluster, trusted, guests, brief }) => [
+  const sections = clusters.map(({ cluster, trusted, guests, brief }) => [
     ...(trusted
       ? []
       : [
@@ -93,8 +93,15 @@ export function renderGuests(
       ? clusters.length > 1
         ? [paint('bold', sanitizeLine(`Cluster ${cluster}`))]
         : []
-      : [wrap(`${paint('bold', sanitizeLine(`Cluster ${cluster}`))}: ${guestsLine(brief, paint)}`, columns, '  '), '']),
+      : [
+          wrap(
+            `${paint('bold', sanitizeLine(`Cluster ${cluster}`))}: ${formatGuestCounts(brief, paint)}`,
+            columns,
+            '  ',
+          ),
+          '',
+        ]),
     ...(guests.length === 0 ? ['No matching guests.'] : guestsTable(guests, canvas)),
   ])
-  return parts.map((lines) => lines.join('\n')).join('\n\n')
+  return sections.map((lines) => lines.join('\n')).join('\n\n')
 }

@@ -1,8 +1,8 @@
 import { afterAll, beforeAll, describe, expect, it } from 'vitest'
 import { NOON } from '../../../test/faces/clock.ts'
-import { type History, history as historySchema } from '../../api/cluster.ts'
-import { summaryOf } from '../../core/history/lines.ts'
-import { painter } from '../text/paint.ts'
+import { type History, historySchema } from '../../api/cluster.ts'
+import { summarizeSamples } from '../../core/history/series.ts'
+import { createPainter } from '../text/paint.ts'
 import { type HistoryCanvas, renderHistory } from './history.ts'
 
 const zone = process.env.TZ
@@ -14,7 +14,7 @@ afterAll(() => {
   else process.env.TZ = zone
 })
 
-const paint = painter(false)
+const paint = createPainter(false)
 const golden = (name: string) => new URL(`../../../test/golden/cli/${name}.txt`, import.meta.url).pathname
 const NOW_S = NOON.wallMs / 1000
 const draw = (history: History, over: Partial<HistoryCanvas> = {}) =>
@@ -28,7 +28,7 @@ function line(name: string, unit: History['lines'][number]['unit'], wave: Wave, 
     value: wave(index),
   }))
   const samples = points.map(({ timeS, value }) => (value === null ? { timeS } : { timeS, value }))
-  return { name, unit, points, ...summaryOf(samples) }
+  return { name, unit, points, ...summarizeSamples(samples) }
 }
 
 const hill: Wave = (index) => 0.05 + 0.4 * Math.exp(-(((index - 35) / 8) ** 2))

@@ -1,7 +1,13 @@
-import type { History, HistoryLine } from '../../api/cluster.ts'
-import { clockTime, durationText, formatByteSize, formatPercentage, localTime } from '../../api/words/format.ts'
-import { chartColumnValues, chartRows, niceAxisMaximum } from '../../core/history/chart.ts'
-import { sampleAt } from '../../core/history/lines.ts'
+import type { History, HistorySeriesResponse } from '../../api/cluster.ts'
+import {
+  formatByteSize,
+  formatClockTime,
+  formatDurationText,
+  formatLocalTime,
+  formatPercentage,
+} from '../../api/text/format.ts'
+import { chartColumnValues, niceAxisMaximum, renderChartRows } from '../../core/history/chart.ts'
+import { sampleAt } from '../../core/history/series.ts'
 import { wrap } from '../../core/layout.ts'
 import type { Canvas } from '../text/canvas.ts'
 import { sanitizeLine } from '../text/paint.ts'
@@ -49,48 +55,48 @@ export function renderHistory(history: History, canvas: HistoryCanvas): string {
 }
 
 function describeRange({ from, to }: History): string {
-  const [begin, end] = [shortTime(from), shortTime(to)]
+  const [begin, end] = [formatShortTime(from), formatShortTime(to)]
   return `${begin} to ${end.slice(0, 10) === begin.slice(0, 10) ? end.slice(11) : end}`
 }
 
 /** Formats a local time without seconds. */
-export function shortTime(iso: string): string {
-  return localTime(iso).slice(0, -3)
+export function formatShortTime(iso: string): string {
+  return formatLocalTime(iso).slice(0, -3)
 }
 
 function describeResolution({ resolutionS, cf, timeframe }: History): string {
   if (resolutionS === null) return 'fewer than two data points'
-  const what = cf === 'MAX' ? 'the maximum' : 'the average'
-  return `each point is ${what} over ${durationText(resolutionS * 1000)} (Proxmox timeframe: ${timeframe})`
+  const aggregation = cf === 'MAX' ? 'the maximum' : 'the average'
+  return `each point is ${aggregation} over ${formatDurationText(resolutionS * 1000)} (Proxmox timeframe: ${timeframe})`
 }
 
-function statisticsLine(history: History, line: HistoryLine, { atMs, paint }: HistoryCanvas): string {
+function statisticsLine(history: History, line: HistorySeriesResponse, { atMs, paint }: HistoryCanvas): string {
   const { unit, min, avg, max } = line
   if (min === undefined || avg === undefined || max === undefined) return paint('yellow', 'Nothing was recorded.')
-  const all = `min ${formatValue(unit, min)}, avg ${formatValue(unit, avg)}, max ${formatValue(unit, max)}`
-  if (atMs === undefined) return all
+  const summary = `min ${formatValue(unit, min)}, avg ${formatValue(unit, avg)}, max ${formatValue(unit, max)}`
+  if (atMs === undefined) return summary
   const samples = line.points.map(({ timeS, value }) => (value === null ? { timeS } : { timeS, value }))
-  const then = sampleAt(samples, atMs / 1000, history.resolutionS ?? 0)?.value
-  const words = then === undefined ? 'nothing was recorded' : paint('bold', formatValue(unit, then))
-  return `at ${shortTime(new Date(atMs).toISOString())}: ${words}; ${all}`
+  const valueAtTime = sampleAt(samples, atMs / 1000, history.resolutionS ?? 0)?.value
+  const valueText = valueAtTime === undefined ? 'nothing was recorded' : paint('bold', formatValue(unit, valueAtTime))
+  return `at ${formatShortTime(new Date(atMs).toISOString())}: ${valueText}; ${summary}`
 }
 
-export function formatValue(unit: HistoryLine['unit'], value: number): string {
+export function formatValue(unit: HistorySeriesResponse['unit'], value: number): string {
   if (unit === 'ratio') return formatPercentage(value)
   return unit === 'load' ? value.toFixed(2) : `${formatByteSize(value)}/s`
 }
 
 function missingDataNotes({ reaches, firstDataS, missing, lines }: History): string[] {
-  const nothing = lines.every(({ min }) => min === undefined)
-  const begin =
-    reaches || nothing
+  const hasNoData = lines.every(({ min }) => min === undefined)
+  const rangeNotes =
+    reaches || hasNoData
       ? []
       : [
           firstDataS === undefined
             ? 'Proxmox has no data from that far back.'
-            : `Proxmox has no data from that far back: its data begins at ${shortTime(new Date(firstDataS * 1000).toISOString())}.`,
+            : `Proxmox has no data from that far back: its data begins at ${formatShortTime(new Date(firstDataS * 1000).toISOString())}.`,
         ]
-  return [...begin, ...missing]
+  return [...rangeNotes, ...missing]
 }
 
 const BLOCK_CHARACTERS = [' ', '▁', '▂', '▃', '▄', '▅', '▆', '▇', '█']
@@ -105,28 +111,32 @@ const DAY_MS = 86_400_000
 /**
  * Draws the chart of one series, with the scale on the left, the time axis below and a marker at the requested time.
  */
-function drawSeriesChart(history: History, line: HistoryLine, canvas: HistoryCanvas): string[] {
+function drawSeriesChart(history: History, line: HistorySeriesResponse, canvas: HistoryCanvas): string[] {
   const { paint, plain, columns, atMs } = canvas
   if (line.max === undefined || history.resolutionS === null) return []
-  const top = niceAxisMaximum(line.max, line.unit)
-  const marks = [formatAxisLabel(line.unit, top), formatAxisLabel(line.unit, top / 2), formatAxisLabel(line.unit, 0)]
-  const margin = Math.max(...marks.map((mark) => mark.length))
+  const axisMaximum = niceAxisMaximum(line.max, line.unit)
+  const axisLabels = [
+    formatAxisLabel(line.unit, axisMaximum),
+    formatAxisLabel(line.unit, axisMaximum / 2),
+    formatAxisLabel(line.unit, 0),
+  ]
+  const margin = Math.max(...axisLabels.map((label) => label.length))
   const width = Math.min(MAX_WIDTH, Math.max(MIN_WIDTH, columns - margin - 2))
   const fromS = Date.parse(history.from) / 1000
   const toS = Date.parse(history.to) / 1000
   const samples = line.points.map(({ timeS, value }) => (value === null ? { timeS } : { timeS, value }))
   const values = chartColumnValues(samples, { fromS, toS, stepS: history.resolutionS }, width)
   const height = history.lines.length > 1 ? COMPACT_CHART_HEIGHT : CHART_HEIGHT
-  const rows = chartRows(values, top, height, plain ? ASCII_CHARACTERS : BLOCK_CHARACTERS)
+  const rows = renderChartRows(values, axisMaximum, height, plain ? ASCII_CHARACTERS : BLOCK_CHARACTERS)
   const [tick, corner, floor] = plain ? ['|', '+', '-'] : ['┤', '└', '─']
-  const drawn = rows.map((row, index) => {
-    const mark = index === 0 ? marks[0] : index === Math.floor(height / 2) ? marks[1] : ''
-    return `${paint('dim', `${(mark ?? '').padStart(margin)} ${tick}`)}${paint('cyan', row.trimEnd())}`
+  const plotLines = rows.map((row, index) => {
+    const label = index === 0 ? axisLabels[0] : index === Math.floor(height / 2) ? axisLabels[1] : ''
+    return `${paint('dim', `${(label ?? '').padStart(margin)} ${tick}`)}${paint('cyan', row.trimEnd())}`
   })
   const indent = ' '.repeat(margin + 2)
   return [
-    ...drawn,
-    paint('dim', `${(marks[2] ?? '').padStart(margin)} ${corner}${floor.repeat(width)}`),
+    ...plotLines,
+    paint('dim', `${(axisLabels[2] ?? '').padStart(margin)} ${corner}${floor.repeat(width)}`),
     ...(atMs === undefined ? [] : [`${indent}${timeMarkerLine(atMs / 1000, fromS, toS, width, plain)}`]),
     paint('dim', `${indent}${timeAxis(fromS * 1000, toS * 1000, width)}`.trimEnd()),
   ]
@@ -137,20 +147,20 @@ function timeMarkerLine(atS: number, fromS: number, toS: number, width: number, 
   return `${' '.repeat(Math.max(0, Math.min(width - 1, column)))}${plain ? '^' : '▲'}`
 }
 
-function formatAxisLabel(unit: HistoryLine['unit'], value: number): string {
+function formatAxisLabel(unit: HistorySeriesResponse['unit'], value: number): string {
   if (unit === 'ratio') return formatPercentage(value)
   return unit === 'load' ? String(value) : `${formatByteSize(value)}/s`
 }
 
 /** Labels the start and end of the time axis, and the middle if there is room. */
 function timeAxis(fromMs: number, toMs: number, width: number): string {
-  const shown = (ms: number) => {
+  const formatTime = (ms: number) => {
     const iso = new Date(ms).toISOString()
-    return toMs - fromMs > 2 * DAY_MS ? localTime(iso).slice(5, 16) : clockTime(iso).slice(0, 5)
+    return toMs - fromMs > 2 * DAY_MS ? formatLocalTime(iso).slice(5, 16) : formatClockTime(iso).slice(0, 5)
   }
-  const [first, middle, last] = [shown(fromMs), shown((fromMs + toMs) / 2), shown(toMs)]
-  const free = width - first.length - middle.length - last.length
-  if (free < 4) return `${first}${' '.repeat(Math.max(1, width - first.length - last.length))}${last}`
-  const before = Math.floor((width - middle.length) / 2) - first.length
-  return `${first}${' '.repeat(before)}${middle}${' '.repeat(free - before)}${last}`
+  const [first, middle, last] = [formatTime(fromMs), formatTime((fromMs + toMs) / 2), formatTime(toMs)]
+  const freeWidth = width - first.length - middle.length - last.length
+  if (freeWidth < 4) return `${first}${' '.repeat(Math.max(1, width - first.length - last.length))}${last}`
+  const leftGap = Math.floor((width - middle.length) / 2) - first.length
+  return `${first}${' '.repeat(leftGap)}${middle}${' '.repeat(freeWidth - leftGap)}${last}`
 }

@@ -1,5 +1,5 @@
 import type { NodeWatchdogStatusResponse } from '../../api/audit.ts'
-import { nodeWatchdogFacts } from '../../api/words/node-watchdog.ts'
+import { describeNodeWatchdog } from '../../api/text/node-watchdog.ts'
 import { wrap } from '../../core/layout.ts'
 import type { Canvas } from '../text/canvas.ts'
 import { sanitizeLine } from '../text/paint.ts'
@@ -13,8 +13,8 @@ export function renderNodeWatchdog(status: NodeWatchdogStatusResponse, canvas: C
   const { paint, columns } = canvas
   const title = `${sanitizeLine(status.node)} in cluster ${sanitizeLine(status.cluster)}`
   const lines = [paint('bold', title) + (status.online === false ? paint('red', ' is offline') : '')]
-  for (const [name, words] of nodeWatchdogFacts(status)) {
-    lines.push(wrap(`  ${name.padEnd(12)}${sanitizeLine(words)}`, columns, ' '.repeat(14)))
+  for (const [name, text] of describeNodeWatchdog(status)) {
+    lines.push(wrap(`  ${name.padEnd(12)}${sanitizeLine(text)}`, columns, ' '.repeat(14)))
   }
   if (status.findings.length > 0) lines.push('')
   lines.push(...findingLines(status.findings, canvas))

@@ -1,4 +1,4 @@
-import { localTime } from '../../api/words/format.ts'
+import { formatLocalTime } from '../../api/text/format.ts'
 import { wrap } from '../../core/layout.ts'
 import type { HostPlan, Plan } from '../../core/plan/plan.ts'
 import type { Canvas } from '../text/canvas.ts'
@@ -10,11 +10,12 @@ const isHealthy = ({ verdict, next }: HostPlan) => verdict === 'up' && next.sent
 /** Renders the planned actions and their reasons for each host, followed by the watchdog's next step. */
 export function renderPlan(plan: Plan, canvas: Canvas): string {
   const { paint } = canvas
-  const time = localTime(new Date(plan.at.wallMs).toISOString())
-  const healthy = plan.hosts.filter(isHealthy).map(({ host }) => host)
+  const time = formatLocalTime(new Date(plan.at.wallMs).toISOString())
+  const healthyHosts = plan.hosts.filter(isHealthy).map(({ host }) => host)
   const lines = [paint('bold', `State at ${time}, mode ${plan.mode}`), '']
   for (const host of plan.hosts) if (!isHealthy(host)) lines.push(...hostLines(host, canvas))
-  if (healthy.length > 0) lines.push(labelledLine(paint('green', 'healthy'), 'healthy  ', healthy.join(', '), canvas))
+  if (healthyHosts.length > 0)
+    lines.push(labelledLine(paint('green', 'healthy'), 'healthy  ', healthyHosts.join(', '), canvas))
   lines.push('', paint('bold', 'Next step'))
   if (plan.tells.length === 0 && plan.does.length === 0) lines.push('  No events and no actions.')
   for (const { severity, sentence } of plan.tells) lines.push(indentedLine('event', `${severity}: ${sentence}`, canvas))
@@ -36,8 +37,8 @@ function indentedLine(label: string, text: string, canvas: Canvas): string {
   return labelledLine(`  ${label}`, `  ${label.padEnd(7)}`, text, canvas)
 }
 
-/** Renders a labelled line. `plain` is the padded label, and `painted` is the coloured label without padding. */
-function labelledLine(painted: string, plain: string, text: string, { columns }: Canvas): string {
-  const space = ' '.repeat(plain.length - plain.trimEnd().length)
-  return wrap(painted + space + sanitizeLine(text), columns, ' '.repeat(plain.length))
+/** Renders a labelled line. `plain` is the padded label, and `styledLabel` is the coloured label without padding. */
+function labelledLine(styledLabel: string, paddedLabel: string, text: string, { columns }: Canvas): string {
+  const padding = ' '.repeat(paddedLabel.length - paddedLabel.trimEnd().length)
+  return wrap(styledLabel + padding + sanitizeLine(text), columns, ' '.repeat(paddedLabel.length))
 }

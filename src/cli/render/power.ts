@@ -1,12 +1,18 @@
 import type { Device, Operation, Outlet } from '../../api/power.ts'
-import { durationText, formatTimeUntil } from '../../api/words/format.ts'
-import { deviceState, formatWatts, operationTitle, outletName, outletRemarks } from '../../api/words/power.ts'
+import { formatDurationText, formatTimeUntil } from '../../api/text/format.ts'
+import {
+  describeDeviceState,
+  formatOperationTitle,
+  formatOutletName,
+  formatOutletNotes,
+  formatWatts,
+} from '../../api/text/power.ts'
 import { wrap } from '../../core/layout.ts'
 import type { Canvas } from '../text/canvas.ts'
 import { type Paint, type Style, sanitizeLine } from '../text/paint.ts'
-import { type Cell, table } from '../text/table.ts'
+import { type Cell, renderTable } from '../text/table.ts'
 
-export function outletsTable(outlets: readonly Outlet[], canvas: Canvas): string[] {
+export function renderOutletTable(outlets: readonly Outlet[], canvas: Canvas): string[] {
   const columns = [
     { title: 'OUTLET' },
     { title: 'HOST' },
@@ -16,20 +22,20 @@ export function outletsTable(outlets: readonly Outlet[], canvas: Canvas): string
     { title: 'POWER', right: true, spare: 2 },
     { title: 'LIMIT', right: true, spare: 4 },
     { title: 'READ', right: true, spare: 5 },
-    { title: 'REMARKS', prose: true },
+    { title: 'REMARKS', isFreeText: true },
   ]
   const rows = outlets.map((outlet): Cell[] => [
-    outletName(outlet),
+    formatOutletName(outlet),
     outlet.host ?? '',
     outlet.label ?? '',
     outlet.alias ?? '',
     { text: outlet.state, style: stateStyle(outlet.state) },
     { text: formatWatts(outlet.watts), style: outlet.overLimit ? 'red' : undefined },
     outlet.maxWatts === undefined ? '' : `${outlet.maxWatts} W`,
-    outlet.read === undefined ? 'never' : `${durationText(outlet.read.agoMs)} ago`,
-    outletRemarks(outlet),
+    outlet.read === undefined ? 'never' : `${formatDurationText(outlet.read.agoMs)} ago`,
+    formatOutletNotes(outlet),
   ])
-  return table(columns, rows, canvas)
+  return renderTable(columns, rows, canvas)
 }
 
 export function stateStyle(state: Outlet['state']): Style {
@@ -43,9 +49,9 @@ export function stateStyle(state: Outlet['state']): Style {
 export function deviceLines(devices: readonly Device[], { paint, columns }: Canvas): string[] {
   const width = Math.max(0, ...devices.map(({ name }) => name.length))
   return devices.flatMap((device) => {
-    const answers = paint(
+    const stateText = paint(
       device.reachable === null ? 'yellow' : device.reachable ? 'green' : 'red',
-      deviceState(device),
+      describeDeviceState(device),
     )
     const identity =
       device.identityOk === false
@@ -54,32 +60,35 @@ export function deviceLines(devices: readonly Device[], { paint, columns }: Canv
           ? 'not pinned yet'
           : `${device.pinned.model} ${device.pinned.deviceId.slice(0, 8)}, pinned`
     const faults = (device.faults ?? []).map(({ sentence }) => `    ${paint('yellow', sentence)}`)
-    const lines = [`${device.name.padEnd(width)}  ${device.driver}  ${answers}  ${identity}`, ...faults]
+    const lines = [`${device.name.padEnd(width)}  ${device.driver}  ${stateText}  ${identity}`, ...faults]
     return lines.map((line) => wrap(line, columns, '    '))
   })
 }
 
-const STAGES = {
+const STAGES_BY_KIND = {
   cycle: ['checking', 'all-off', 'holding', 'all-on'],
   off: ['checking', 'all-off'],
   on: ['all-on'],
 } as const
-const STAGE_NAMES = { checking: 'checking', 'all-off': 'turning off', holding: 'off', 'all-on': 'turning on' } as const
+const STAGE_LABELS = { checking: 'checking', 'all-off': 'turning off', holding: 'off', 'all-on': 'turning on' } as const
 
 /** Renders a power operation with its stages, what it is waiting for, and the state of each outlet. */
 export function operationLines(operation: Operation, { paint, columns }: Canvas): string[] {
-  const lines = [paint('bold', sanitizeLine(operationTitle(operation))), `  ${stageProgressLine(operation, paint)}`]
+  const lines = [
+    paint('bold', sanitizeLine(formatOperationTitle(operation))),
+    `  ${stageProgressLine(operation, paint)}`,
+  ]
   if (operation.aborted !== undefined) lines.push(paint('yellow', `  ended early: ${operation.aborted.sentence}`))
-  for (const leg of operation.legs) {
+  for (const outlet of operation.legs) {
     const parts = [
-      outletName(leg),
-      leg.step,
-      formatWatts(leg.watts),
-      leg.attempts > 1 ? `try ${leg.attempts}` : '',
-      leg.deviceTimer === undefined
+      formatOutletName(outlet),
+      outlet.step,
+      formatWatts(outlet.watts),
+      outlet.attempts > 1 ? `try ${outlet.attempts}` : '',
+      outlet.deviceTimer === undefined
         ? ''
-        : `the device’s timer will turn it on ${formatTimeUntil(leg.deviceTimer.inMs)} at the latest`,
-      leg.lastError === undefined ? '' : paint('red', leg.lastError.sentence),
+        : `the device’s timer will turn it on ${formatTimeUntil(outlet.deviceTimer.inMs)} at the latest`,
+      outlet.lastError === undefined ? '' : paint('red', outlet.lastError.sentence),
     ]
     lines.push(`  ${parts.filter((part) => part !== '').join('  ')}`)
   }
@@ -87,13 +96,13 @@ export function operationLines(operation: Operation, { paint, columns }: Canvas)
 }
 
 function stageProgressLine(operation: Operation, paint: Paint): string {
-  const names: readonly string[] = STAGES[operation.kind]
-  const at = names.indexOf(operation.barrier === 'stuck' ? 'all-on' : operation.barrier)
+  const names: readonly string[] = STAGES_BY_KIND[operation.kind]
+  const currentIndex = names.indexOf(operation.barrier === 'stuck' ? 'all-on' : operation.barrier)
   return names
     .map((name, index) => {
-      const title = STAGE_NAMES[name as keyof typeof STAGE_NAMES]
-      if (index < at) return `${paint('green', '✓')} ${title}`
-      if (index > at) return paint('dim', `· ${title}`)
+      const title = STAGE_LABELS[name as keyof typeof STAGE_LABELS]
+      if (index < currentIndex) return `${paint('green', '✓')} ${title}`
+      if (index > currentIndex) return paint('dim', `· ${title}`)
       return `${paint('cyan', '▸')} ${paint('bold', title)}${currentStageDetail(operation, paint)}`
     })
     .join('  ')

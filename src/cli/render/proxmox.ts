@@ -1,5 +1,5 @@
 import type { ClusterCheck, FeatureCheck } from '../../app/proxmox/check.ts'
-import type { BackupServerAccess } from '../../app/proxmox/check-backup-server.ts'
+import type { BackupServerCheckResult } from '../../app/proxmox/check-backup-server.ts'
 import type { EndpointCheck } from '../../app/proxmox/check-endpoint.ts'
 import { FEATURES } from '../../core/audit/access/features.ts'
 import { wrap } from '../../core/layout.ts'
@@ -12,8 +12,8 @@ import { sanitizeLine } from '../text/paint.ts'
  */
 export function renderProxmoxCheck(check: ClusterCheck, canvas: Canvas): string {
   const { paint, columns } = canvas
-  const word = check.ok ? paint('green', 'ok') : paint('red', 'problems found')
-  const lines = [`${paint('bold', `Cluster ${sanitizeLine(check.cluster)}`)}: ${word}`]
+  const statusText = check.ok ? paint('green', 'ok') : paint('red', 'problems found')
+  const lines = [`${paint('bold', `Cluster ${sanitizeLine(check.cluster)}`)}: ${statusText}`]
   for (const endpoint of check.endpoints) lines.push(...endpointLines(endpoint, canvas))
   if (check.endpoints.length === 0) lines.push('  No endpoint is configured, so the cluster cannot be checked.')
   if (check.features.length > 0) lines.push('', '  API token permissions:')
@@ -25,11 +25,11 @@ export function renderProxmoxCheck(check: ClusterCheck, canvas: Canvas): string 
   return lines.join('\n')
 }
 
-export function renderBackupServerCheck(check: BackupServerAccess, { paint, columns }: Canvas): string {
+export function renderBackupServerCheck(check: BackupServerCheckResult, { paint, columns }: Canvas): string {
   const { server, ok, reachable, trouble, mend } = check
-  const good = reachable ? paint('green', 'ok') : paint('yellow', 'not checked, because it seems to be off')
+  const okText = reachable ? paint('green', 'ok') : paint('yellow', 'not checked, because it seems to be off')
   return [
-    `${paint('bold', `Backup Server ${sanitizeLine(server)}`)}: ${ok ? good : paint('red', 'not fully accessible')}`,
+    `${paint('bold', `Backup Server ${sanitizeLine(server)}`)}: ${ok ? okText : paint('red', 'not fully accessible')}`,
     ...trouble.map((sentence) => wrap(`  ${sanitizeLine(sentence)}`, columns, '  ')),
     // The commands are not wrapped, so that they can be copied.
     ...(mend === undefined ? [] : [`  ${sanitizeLine(mend)}`]),
@@ -38,11 +38,15 @@ export function renderBackupServerCheck(check: BackupServerAccess, { paint, colu
 
 function endpointLines(endpoint: EndpointCheck, { paint, columns }: Canvas): string[] {
   const { ok, asked, trouble } = endpoint
-  const mark = !asked ? paint('yellow', 'not checked') : ok ? paint('green', 'ok') : paint('red', endpoint.code ?? 'no')
-  const facts = endpointDetails(endpoint)
+  const statusLabel = !asked
+    ? paint('yellow', 'not checked')
+    : ok
+      ? paint('green', 'ok')
+      : paint('red', endpoint.code ?? 'no')
+  const details = listEndpointDetails(endpoint)
   return [
     wrap(
-      `  ${sanitizeLine(endpoint.endpoint)}: ${mark}${facts.length === 0 ? '' : `, ${facts.map(sanitizeLine).join(', ')}`}`,
+      `  ${sanitizeLine(endpoint.endpoint)}: ${statusLabel}${details.length === 0 ? '' : `, ${details.map(sanitizeLine).join(', ')}`}`,
       columns,
       '    ',
     ),
@@ -58,7 +62,7 @@ const TLS_TRUST_LABELS = {
   nothing: 'certificate not checked',
 } as const
 
-function endpointDetails({
+function listEndpointDetails({
   node,
   version,
   clusterName,
@@ -82,20 +86,20 @@ const INDENT = ' '.repeat(26)
 
 function featureLines({ feature, wanted, missing }: FeatureCheck, { paint, columns }: Canvas): string[] {
   const name = feature.padEnd(15)
-  const remark = wanted ? '' : ' (not configured)'
+  const suffix = wanted ? '' : ' (not configured)'
   if (missing.length === 0) {
     return [
       wrap(
-        `    ${paint(wanted ? 'green' : 'dim', 'yes')}  ${name}  ${FEATURES[feature].means}${remark}`,
+        `    ${paint(wanted ? 'green' : 'dim', 'yes')}  ${name}  ${FEATURES[feature].means}${suffix}`,
         columns,
         INDENT,
       ),
     ]
   }
-  const lacks = missing.map(({ path, privilege }) => `${privilege} on ${sanitizeLine(path)}`).join(', ')
+  const missingPrivileges = missing.map(({ path, privilege }) => `${privilege} on ${sanitizeLine(path)}`).join(', ')
   return [
     wrap(
-      `    ${paint(wanted ? 'red' : 'dim', 'no ')}  ${name}  ${FEATURES[feature].means}${remark}: lacks ${lacks}`,
+      `    ${paint(wanted ? 'red' : 'dim', 'no ')}  ${name}  ${FEATURES[feature].means}${suffix}: lacks ${missingPrivileges}`,
       columns,
       INDENT,
     ),

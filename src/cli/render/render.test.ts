@@ -5,16 +5,16 @@ import { FakeAlerting } from '../../../test/faces/fake-alerting.ts'
 import { FakeDaemon } from '../../../test/faces/fake-daemon.ts'
 import { atEveryWidth } from '../../../test/faces/screens.ts'
 import { healthySiteState, hostNow, POLICY, powerCyclingState, stripNow } from '../../../test/faces/situation.ts'
-import { status as statusSchema } from '../../api/status.ts'
+import { statusResponse as statusSchema } from '../../api/status.ts'
 import type { State } from '../../core/state/types.ts'
-import { hostReportOf } from '../../http/views/hosts.ts'
-import { devicesOf, outletsOf } from '../../http/views/power.ts'
-import { statusOf } from '../../http/views/status.ts'
+import { buildHostReport } from '../../http/views/hosts.ts'
+import { listDeviceViews, listOutletViews } from '../../http/views/power.ts'
+import { buildStatusView } from '../../http/views/status.ts'
 import type { AlertingStatus } from '../../ports/alerting.ts'
 import type { Canvas } from '../text/canvas.ts'
-import { painter } from '../text/paint.ts'
+import { createPainter } from '../text/paint.ts'
 import { renderExplanation } from './explain.ts'
-import { deviceLines, outletsTable } from './power.ts'
+import { deviceLines, renderOutletTable } from './power.ts'
 import { renderStatus } from './status.ts'
 
 const zone = process.env.TZ
@@ -26,7 +26,7 @@ afterAll(() => {
   else process.env.TZ = zone
 })
 
-const paint = painter(false)
+const paint = createPainter(false)
 const golden = (name: string) => new URL(`../../../test/golden/cli/${name}.txt`, import.meta.url).pathname
 
 function daemonWith(state: State): FakeDaemon {
@@ -135,7 +135,7 @@ const statusOn = (state: State, alerts?: Partial<AlertingStatus>) => (canvas: Ca
   const daemon = daemonWith(state)
   daemon.alerting = new FakeAlerting()
   daemon.alerting.known = alerts ?? CALM_ALERTS
-  return renderStatus(statusSchema.parse(statusOf(daemon, daemon.history)), canvas)
+  return renderStatus(statusSchema.parse(buildStatusView(daemon, daemon.history)), canvas)
 }
 const bare = { paint, columns: 0 }
 const statusText = (state: State, alerts?: Partial<AlertingStatus>) => statusOn(state, alerts)(bare)
@@ -155,7 +155,7 @@ describe('rendering of status and explain', () => {
     ['explain-watched-only', healthySiteState, 'nas'],
     ['explain-healthy', healthySiteState, 'pve1'],
   ])('the explain screen %s matches its golden file', async (name, situation, host) => {
-    const report = hostReportOf(daemonWith(situation()), host)
+    const report = buildHostReport(daemonWith(situation()), host)
     await expect(atEveryWidth((canvas) => renderExplanation(report!, canvas))).toMatchFileSnapshot(golden(name))
   })
 
@@ -163,13 +163,13 @@ describe('rendering of status and explain', () => {
     const state = healthySiteState()
     const record = { host: 'pve1', cycleTimes: [], provenOutlets: ['strip/0'] }
     const explained = (hosts: typeof state.hosts) =>
-      renderExplanation(hostReportOf(daemonWith({ ...state, hosts }), 'pve1')!, bare)
+      renderExplanation(buildHostReport(daemonWith({ ...state, hosts }), 'pve1')!, bare)
     expect(explained({})).toContain('the outlet mapping of pve1 is not verified')
     expect(explained({ pve1: record })).not.toContain('not verified')
   })
 
   it('explain lists the guards of a healthy host only on request', () => {
-    const report = hostReportOf(daemonWith(healthySiteState()), 'pve1')!
+    const report = buildHostReport(daemonWith(healthySiteState()), 'pve1')!
     expect(renderExplanation(report, bare)).not.toContain('Guards')
     expect(renderExplanation(report, bare, true)).toMatch(
       /power cycle\n {2}host-alive: .*are not blocking\n {2}storm: /s,
@@ -177,7 +177,7 @@ describe('rendering of status and explain', () => {
   })
 
   it('status names a host that is down even if an older watchdog lists no troubles', () => {
-    const old = { ...statusOf(daemonWith(powerCyclingState()), []), troubles: undefined, problems: undefined }
+    const old = { ...buildStatusView(daemonWith(powerCyclingState()), []), troubles: undefined, problems: undefined }
     expect(renderStatus(old, bare)).toMatch(/^pve2 is down\.\n/)
   })
 
@@ -185,9 +185,9 @@ describe('rendering of status and explain', () => {
     const state = trouble()
     const text = (canvas: Canvas) =>
       [
-        ...outletsTable(outletsOf(state, ahead(0)), canvas),
+        ...renderOutletTable(listOutletViews(state, ahead(0)), canvas),
         '',
-        ...deviceLines(devicesOf(state, ahead(0)), canvas),
+        ...deviceLines(listDeviceViews(state, ahead(0)), canvas),
       ].join('\n')
     await expect(atEveryWidth(text)).toMatchFileSnapshot(golden('outlets'))
   })
@@ -196,7 +196,7 @@ describe('rendering of status and explain', () => {
     expect(statusText(healthySiteState(), {})).toContain('Alerts: none; no notification channel is configured.')
     const daemon = daemonWith(healthySiteState())
     daemon.alerting = undefined
-    const text = renderStatus(statusSchema.parse(statusOf(daemon, [])), bare)
+    const text = renderStatus(statusSchema.parse(buildStatusView(daemon, [])), bare)
     expect(text).not.toContain('Alerts')
   })
 
@@ -222,7 +222,7 @@ describe('rendering of status and explain', () => {
       '3': { state: 'on' as const, alias: 'x\u001b[2Jy\nz', at: ago(SECOND) },
     }
     const state = healthySiteState({ devicesNow: { strip: stripNow({ readings }) } })
-    const text = outletsTable(outletsOf(state, ahead(0)), bare).join('\n')
+    const text = renderOutletTable(listOutletViews(state, ahead(0)), bare).join('\n')
     expect(text).not.toContain('\u001b')
     expect(text).toContain('x\\u001b[2Jy z')
   })

@@ -4,13 +4,13 @@ import { ago, HOUR, MINUTE, NOON } from '../../../test/faces/clock.ts'
 import { atEveryWidth } from '../../../test/faces/screens.ts'
 import type { AuditFinding, NodeWatchdogStatusResponse } from '../../api/audit.ts'
 import type { Event } from '../../api/events.ts'
-import { parseSituation } from '../../api/situation.ts'
+import { parseStateSnapshot } from '../../api/state-snapshot.ts'
 import type { UpsStatusResponse } from '../../api/ups.ts'
 import { previewNextDecision } from '../../core/plan/plan.ts'
 import type { Forecast } from '../../core/plan/ups/types.ts'
-import { toPastTime } from '../../http/views/moments.ts'
+import { toPastTime } from '../../http/views/timestamps.ts'
 import type { Canvas } from '../text/canvas.ts'
-import { renderCheck } from './alertmanager.ts'
+import { renderAlertmanagerReport } from './alertmanager.ts'
 import { renderAudit } from './audit.ts'
 import { eventLine } from './events.ts'
 import { renderNodeWatchdog } from './node-watchdog.ts'
@@ -153,8 +153,8 @@ const NODE: NodeWatchdogStatusResponse = {
 
 function plan(canvas: Canvas): string {
   const file = new URL('../../../test/golden/plans/storm-of-two.json', import.meta.url)
-  const parsed = parseSituation(JSON.parse(readFileSync(file, 'utf8')))
-  return parsed.ok ? renderPlan(previewNextDecision(parsed.situation), canvas) : parsed.sentences.join('\n')
+  const parsed = parseStateSnapshot(JSON.parse(readFileSync(file, 'utf8')))
+  return parsed.ok ? renderPlan(previewNextDecision(parsed.snapshot), canvas) : parsed.sentences.join('\n')
 }
 
 const way = (receiver: string) => ({ receiver, tellsSomebody: true, everyMs: 4 * HOUR })
@@ -181,7 +181,7 @@ it.each([
   [
     'alertmanager',
     (canvas: Canvas) =>
-      renderCheck(
+      renderAlertmanagerReport(
         { file: 'alertmanager.yml', findings: [trap as never], deadMan: [way('relay')], critical: [way('pager')] },
         'Watchdog',
         canvas,

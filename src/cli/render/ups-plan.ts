@@ -1,15 +1,15 @@
 import {
-  clusterSentences,
-  FORECAST_UNFINISHED,
+  describeClusterForecast,
+  FORECAST_TRUNCATED_MESSAGE,
   formatElapsed,
-  planTitle,
+  formatForecastTitle,
   ROUTINE_EVENT_CODES,
-} from '../../api/words/ups-plan.ts'
-import { durationText } from '../../core/phrase.ts'
+} from '../../api/text/ups-plan.ts'
+import { formatDurationText } from '../../core/format.ts'
 import type { Forecast, ForecastCluster, ForecastHost, UpsForecast } from '../../core/plan/ups/types.ts'
 import type { PlanRisk } from '../../core/ups/risks.ts'
 import { sanitizeLine } from '../text/paint.ts'
-import { table, wrap } from '../text/table.ts'
+import { renderTable, wrap } from '../text/table.ts'
 import type { Canvas } from './status.ts'
 
 /** Renders the power failure plan with its risks. A summary leaves out the timeline and the assumptions. */
@@ -20,12 +20,12 @@ export function renderUpsPlan(
   isSummary = false,
 ): string {
   const { paint, columns } = canvas
-  const grave = risks.filter((risk) => risk.grave)
+  const seriousRisks = risks.filter((risk) => risk.grave)
   const summary = [
-    paint('bold', planTitle(forecast)),
-    ...(risks.length === 0 ? [] : ['', paint(grave.length > 0 ? 'red' : 'bold', 'Risks')]),
-    ...risks.map(({ sentence, grave: isGrave }) =>
-      wrap(`  ${isGrave ? '!' : '-'} ${sanitizeLine(sentence)}`, columns, '    '),
+    paint('bold', formatForecastTitle(forecast)),
+    ...(risks.length === 0 ? [] : ['', paint(seriousRisks.length > 0 ? 'red' : 'bold', 'Risks')]),
+    ...risks.map(({ sentence, grave: isSerious }) =>
+      wrap(`  ${isSerious ? '!' : '-'} ${sanitizeLine(sentence)}`, columns, '    '),
     ),
     '',
     ...upsTableLines(forecast.units, canvas),
@@ -48,14 +48,14 @@ export function renderUpsPlan(
 function upsTableLines(units: readonly UpsForecast[], canvas: Canvas): string[] {
   const titles = [
     ...['UPS', 'CHARGE', 'LEFT', 'FINAL CHARGE'].map((title) => ({ title })),
-    { title: 'LOAD', prose: true },
+    { title: 'LOAD', isFreeText: true },
   ]
-  return table(
+  return renderTable(
     titles,
     units.map((unit) => [
       unit.unit,
       unit.chargePercent === undefined ? '?' : `${Math.round(unit.chargePercent)} %`,
-      unit.runtimeMs === undefined ? '?' : durationText(unit.runtimeMs),
+      unit.runtimeMs === undefined ? '?' : formatDurationText(unit.runtimeMs),
       finalChargeCell(unit),
       describeLoad(unit),
     ]),
@@ -64,16 +64,18 @@ function upsTableLines(units: readonly UpsForecast[], canvas: Canvas): string[] 
 }
 
 function describeLoad({ watts, loads, restRatio }: UpsForecast): string {
-  const share = (ratio: number) => `${Math.round(ratio * 100)} %`
+  const formatPercent = (ratio: number) => `${Math.round(ratio * 100)} %`
   const parts = loads.map(
-    ({ host, watts: own, ratio }) => `${host} ${own === undefined ? share(ratio) : `${Math.round(own)} W`}`,
+    ({ host, watts: hostWatts, ratio }) =>
+      `${host} ${hostWatts === undefined ? formatPercent(ratio) : `${Math.round(hostWatts)} W`}`,
   )
-  const rest = restRatio < 0.005 ? [] : [`rest ${share(restRatio)}`]
+  const rest = restRatio < 0.005 ? [] : [`rest ${formatPercent(restRatio)}`]
   return `${watts === undefined ? '' : `${Math.round(watts)} W: `}${[...parts, ...rest].join(', ')}`
 }
 
 function finalChargeCell({ leftPercent, emptyAfterMs }: UpsForecast) {
-  if (emptyAfterMs !== undefined) return { text: `empty after ${durationText(emptyAfterMs)}`, style: 'red' as const }
+  if (emptyAfterMs !== undefined)
+    return { text: `empty after ${formatDurationText(emptyAfterMs)}`, style: 'red' as const }
   return leftPercent === undefined ? '' : `${Math.round(leftPercent)} %`
 }
 
@@ -85,25 +87,25 @@ function hostLines({ hosts, mainsBackAfterMs: mainsMs }: Forecast, canvas: Canva
   const rows = hosts.map((host) => [
     host.host,
     host.stage ?? 'stays up',
-    host.guests === 0 ? '' : `${host.guests} in ${durationText(host.guestsMs)}`,
-    durationText(host.nodeMs),
+    host.guests === 0 ? '' : `${host.guests} in ${formatDurationText(host.guestsMs)}`,
+    formatDurationText(host.nodeMs),
     powerOffTimeCell(host),
     host.backAfterMs === undefined || mainsMs === undefined
       ? ''
-      : durationText(Math.max(0, host.backAfterMs - mainsMs)),
+      : formatDurationText(Math.max(0, host.backAfterMs - mainsMs)),
   ])
-  return table(titles, rows, canvas)
+  return renderTable(titles, rows, canvas)
 }
 
 function powerOffTimeCell({ offAfterMs, lostPowerAfterMs }: ForecastHost) {
   if (lostPowerAfterMs !== undefined) {
-    return { text: `${durationText(lostPowerAfterMs)}, power lost`, style: 'red' as const }
+    return { text: `${formatDurationText(lostPowerAfterMs)}, power lost`, style: 'red' as const }
   }
-  return offAfterMs === undefined ? '' : durationText(offAfterMs)
+  return offAfterMs === undefined ? '' : formatDurationText(offAfterMs)
 }
 
 function clusterLines(forecast: ForecastCluster, { paint, columns }: Canvas): string[] {
-  const lines = clusterSentences(forecast)
+  const lines = describeClusterForecast(forecast)
   if (lines.length === 0) return []
   return [paint('bold', `Cluster ${forecast.cluster}`), ...lines.map((line) => wrap(`  ${line}`, columns, '    ')), '']
 }
@@ -111,10 +113,10 @@ function clusterLines(forecast: ForecastCluster, { paint, columns }: Canvas): st
 function timelineLines({ timeline, ends }: Forecast, { paint, columns }: Canvas): string[] {
   const width = Math.max(7, ...timeline.map(({ afterMs }) => formatElapsed(afterMs).length))
   const indent = ' '.repeat(width + 2)
-  const shown = timeline.filter(({ code }) => !ROUTINE_EVENT_CODES.has(code))
-  const lines = shown.map(({ afterMs, code, sentence }) => {
+  const visibleEvents = timeline.filter(({ code }) => !ROUTINE_EVENT_CODES.has(code))
+  const lines = visibleEvents.map(({ afterMs, code, sentence }) => {
     const text = code === 'supposed' ? paint('dim', sanitizeLine(sentence)) : sanitizeLine(sentence)
     return wrap(`${formatElapsed(afterMs).padStart(width)}  ${text}`, columns, indent)
   })
-  return ends === 'over' ? lines : [...lines, `${indent}${FORECAST_UNFINISHED}`]
+  return ends === 'over' ? lines : [...lines, `${indent}${FORECAST_TRUNCATED_MESSAGE}`]
 }

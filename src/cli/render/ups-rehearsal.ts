@@ -1,4 +1,4 @@
-import type { RehearsalCheckResult } from '../../api/ups.ts'
+import type { PlanCheckResponse } from '../../api/ups.ts'
 import { wrap } from '../../core/layout.ts'
 import type { Canvas } from '../text/canvas.ts'
 import { sanitizeLine } from '../text/paint.ts'
@@ -10,21 +10,21 @@ const RESULT_LABELS = {
 } as const
 
 /** Renders the results of the `ups rehearse` checks, grouped by the component that was checked. */
-export function renderRehearsal(parts: readonly RehearsalCheckResult[], { paint, columns }: Canvas): string {
-  const about = [...new Set(parts.map((part) => part.about))]
-  const failed = parts.filter(({ result }) => result === 'failed').length
-  const lines = about.flatMap((name) => [
+export function renderUpsRehearsal(checks: readonly PlanCheckResponse[], { paint, columns }: Canvas): string {
+  const components = [...new Set(checks.map((check) => check.about))]
+  const failedCount = checks.filter(({ result }) => result === 'failed').length
+  const lines = components.flatMap((name) => [
     paint('bold', sanitizeLine(name)),
-    ...parts
-      .filter((part) => part.about === name)
+    ...checks
+      .filter((check) => check.about === name)
       .map(({ result, sentence }) => {
         const { mark, style } = RESULT_LABELS[result]
         return wrap(`  ${paint(style, mark)}  ${sanitizeLine(sentence)}`, columns, ' '.repeat(8))
       }),
   ])
-  const sum =
-    failed === 0
+  const summary =
+    failedCount === 0
       ? paint('green', 'All checks passed. Nothing was changed.')
-      : paint('red', `${failed} ${failed === 1 ? 'check' : 'checks'} failed.`)
-  return [...lines, '', sum].join('\n')
+      : paint('red', `${failedCount} ${failedCount === 1 ? 'check' : 'checks'} failed.`)
+  return [...lines, '', summary].join('\n')
 }

@@ -1,28 +1,28 @@
-import type { UpsOutage, UpsStatusResponse, UpsUnit } from '../../api/ups.ts'
-import { clockTime, localTime } from '../../api/words/format.ts'
+import { formatClockTime, formatLocalTime } from '../../api/text/format.ts'
 import {
+  describePowerOutage,
   describeStageProgress,
   formatUpsCharge,
   formatUpsFlags,
   formatUpsLoad,
-  NO_UPS,
-  outageSentence,
-} from '../../api/words/ups.ts'
+  NO_UPS_MESSAGE,
+} from '../../api/text/ups.ts'
+import type { UpsOutage, UpsStatusResponse, UpsUnit } from '../../api/ups.ts'
+import { formatDurationText } from '../../core/format.ts'
 import { wrap } from '../../core/layout.ts'
-import { durationText } from '../../core/phrase.ts'
 import type { Canvas } from '../text/canvas.ts'
 import { sanitizeLine } from '../text/paint.ts'
-import { table } from '../text/table.ts'
+import { renderTable } from '../text/table.ts'
 
 const MAX_SHOWN_EVENTS = 8
 
 /** Renders one line per UPS. During a power failure it also shows the progress of every host. */
 export function renderUps({ configured, units, outage }: UpsStatusResponse, canvas: Canvas): string {
-  if (!configured) return NO_UPS
+  if (!configured) return NO_UPS_MESSAGE
   const lines = upsTableLines(units, canvas)
   if (outage === undefined) return lines.join('\n')
-  const [head = '', ...rest] = outageLines(outage, canvas)
-  return [head, '', ...lines, '', ...rest].join('\n')
+  const [headline = '', ...rest] = outageLines(outage, canvas)
+  return [headline, '', ...lines, '', ...rest].join('\n')
 }
 
 function upsTableLines(units: readonly UpsUnit[], canvas: Canvas): string[] {
@@ -36,29 +36,43 @@ function upsTableLines(units: readonly UpsUnit[], canvas: Canvas): string[] {
   const rows = units.map((unit) => [
     unit.name,
     { text: unit.supply, style: unit.supply === 'mains' ? ('green' as const) : ('red' as const) },
-    unit.since === undefined ? '' : durationText(unit.since.agoMs),
+    unit.since === undefined ? '' : formatDurationText(unit.since.agoMs),
     formatUpsCharge(unit),
-    unit.runtimeMs === undefined ? '' : durationText(unit.runtimeMs),
+    unit.runtimeMs === undefined ? '' : formatDurationText(unit.runtimeMs),
     formatUpsLoad(unit),
     formatUpsFlags(unit),
   ])
-  const unresponsive = units.filter(({ heard }) => !heard)
+  const unresponsiveUnits = units.filter(({ heard }) => !heard)
   return [
-    ...table(titles, rows, canvas),
-    ...unresponsive.map(({ name, why }) => wrap(`${name}: ${sanitizeLine(why ?? 'No reply.')}`, canvas.columns, '  ')),
+    ...renderTable(titles, rows, canvas),
+    ...unresponsiveUnits.map(({ name, why }) =>
+      wrap(`${name}: ${sanitizeLine(why ?? 'No reply.')}`, canvas.columns, '  '),
+    ),
   ]
 }
 
 function outageLines(outage: UpsOutage, canvas: Canvas): string[] {
   const { paint, columns } = canvas
-  const head = outageSentence(outage)
+  const headline = describePowerOutage(outage)
   const stages = outage.stages.map((stage) => wrap(`  ${sanitizeLine(describeStageProgress(stage))}`, columns, '    '))
-  const rows = outage.hosts.map(({ host, step, since, error }) => [host, step, durationText(since.agoMs), error ?? ''])
-  const titles = [...['HOST', 'STEP', 'FOR'].map((title) => ({ title })), { title: 'LAST ERROR', prose: true }]
-  const story = outage.story
+  const rows = outage.hosts.map(({ host, step, since, error }) => [
+    host,
+    step,
+    formatDurationText(since.agoMs),
+    error ?? '',
+  ])
+  const titles = [...['HOST', 'STEP', 'FOR'].map((title) => ({ title })), { title: 'LAST ERROR', isFreeText: true }]
+  const timelineLines = outage.story
     .slice(-MAX_SHOWN_EVENTS)
-    .map(({ at, sentence }) => wrap(`${clockTime(at)}  ${sanitizeLine(sentence)}`, columns, ' '.repeat(10)))
-  return [paint('bold', wrap(head, columns, '  ')), ...stages, '', ...table(titles, rows, canvas), '', ...story]
+    .map(({ at, sentence }) => wrap(`${formatClockTime(at)}  ${sanitizeLine(sentence)}`, columns, ' '.repeat(10)))
+  return [
+    paint('bold', wrap(headline, columns, '  ')),
+    ...stages,
+    '',
+    ...renderTable(titles, rows, canvas),
+    '',
+    ...timelineLines,
+  ]
 }
 
 /** Renders the reports of past power failures, newest first. */
@@ -67,7 +81,7 @@ export function renderUpsHistory({ ended }: UpsStatusResponse, { paint, columns 
   return ended
     .map(
       ({ started, report }) =>
-        `${paint('bold', localTime(started))}\n${wrap(`  ${sanitizeLine(report ?? '')}`, columns, '  ')}`,
+        `${paint('bold', formatLocalTime(started))}\n${wrap(`  ${sanitizeLine(report ?? '')}`, columns, '  ')}`,
     )
     .join('\n\n')
 }

@@ -1,32 +1,34 @@
-import type { WhatIf } from '../../api/what-if.ts'
+import type { WhatIfResponse } from '../../api/what-if.ts'
 import { wrap } from '../../core/layout.ts'
 import type { Canvas } from '../text/canvas.ts'
 import { type Style, sanitizeLine } from '../text/paint.ts'
 
-const STYLES: Readonly<Record<WhatIf['severity'], Style | undefined>> = {
+const SEVERITY_STYLES: Readonly<Record<WhatIfResponse['severity'], Style | undefined>> = {
   ok: undefined,
   info: undefined,
   warning: 'yellow',
   critical: 'red',
 }
 
-export function renderWhatIf({ host, lines, unseen }: WhatIf, { paint, columns }: Canvas): string {
-  const item = (style: Style | undefined, text: string) =>
+export function renderWhatIf({ host, lines, unseen }: WhatIfResponse, { paint, columns }: Canvas): string {
+  const formatItem = (style: Style | undefined, text: string) =>
     paint(style, wrap(`  ${sanitizeLine(text)}`, columns, '    '))
   return [
     paint('bold', `If ${sanitizeLine(host)} fails now`),
-    ...lines.map(({ severity, sentence }) => item(STYLES[severity], sentence)),
-    ...(unseen.length === 0 ? [] : ['', paint('bold', 'Not checked'), ...unseen.map((text) => item(undefined, text))]),
+    ...lines.map(({ severity, sentence }) => formatItem(SEVERITY_STYLES[severity], sentence)),
+    ...(unseen.length === 0
+      ? []
+      : ['', paint('bold', 'Not checked'), ...unseen.map((text) => formatItem(undefined, text))]),
   ].join('\n')
 }
 
-export function renderWhatIfList(hosts: readonly WhatIf[], { paint, columns }: Canvas): string {
+export function renderWhatIfList(hosts: readonly WhatIfResponse[], { paint, columns }: Canvas): string {
   const [worst] = hosts
   if (worst === undefined) return 'No host is configured.'
   const width = hosts.reduce((widest, { host }) => Math.max(widest, host.length), 0)
   const rows = hosts.map(({ host, severity, summary, unseen }) => {
     const text = `  ${sanitizeLine(host).padEnd(width)}  ${sanitizeLine(summary)}${unseen.length > 0 ? ' Not everything was checked.' : ''}`
-    return paint(STYLES[severity], wrap(text, columns, ' '.repeat(width + 4)))
+    return paint(SEVERITY_STYLES[severity], wrap(text, columns, ' '.repeat(width + 4)))
   })
   const hint = paint('dim', `Details: proxmox-watchdog what-if ${sanitizeLine(worst.host)}`)
   return [paint('bold', 'If one host fails now (worst first)'), ...rows, '', hint].join('\n')

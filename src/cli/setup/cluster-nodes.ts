@@ -1,31 +1,31 @@
 import { readFileSync } from 'node:fs'
 import { isIP } from 'node:net'
 import { isDeepStrictEqual } from 'node:util'
-import { configuredClusters } from '../../app/proxmox/configured.ts'
-import { hostAndPortOf, PROXMOX_PORT, type TrustedEndpoint } from '../../app/setup/certificates.ts'
+import { configuredClusters } from '../../app/proxmox/configured-clusters.ts'
+import { PROXMOX_PORT, parseHostAndPort, type TrustedEndpoint } from '../../app/setup/certificates.ts'
 import {
   type ApiCaller,
-  type ClusterSurvey,
-  callerOf,
+  createApiCaller,
+  type DiscoveredCluster,
+  type DiscoveredNode,
+  discoverCluster,
   findNodeEndpoint,
   type NodeEndpoint,
   readNodeCertificates,
-  type SurveyedNode,
-  surveyCluster,
-} from '../../app/setup/cluster-survey.ts'
-import { type Draft, freeName } from '../../app/setup/draft.ts'
+} from '../../app/setup/cluster-discovery.ts'
+import { type Draft, findUnusedName } from '../../app/setup/draft.ts'
 import type { ProxmoxSettings } from '../../clients/proxmox/settings.ts'
-import { hostsByNode } from '../../core/cluster/matching.ts'
+import { matchNodesToHosts } from '../../core/cluster/host-matching.ts'
+import { formatList } from '../../core/format.ts'
 import { isRecord } from '../../core/json.ts'
-import { list } from '../../core/phrase.ts'
-import { NO_NODE } from '../../core/state/policy.ts'
+import { NOT_A_NODE } from '../../core/state/policy.ts'
 import type { TlsSettings } from '../../io/tls/pinning.ts'
-import type { Session } from './session.ts'
+import type { SetupSession } from './session.ts'
 
 export type ConnectedCluster = {
   /** The name of the cluster in the configuration. */
   readonly name: string
-  readonly survey: ClusterSurvey
+  readonly survey: DiscoveredCluster
   /** The trusted connection over which `call` reads the cluster. */
   readonly via: TrustedEndpoint
   readonly call: ApiCaller
@@ -40,113 +40,125 @@ type ConfiguredEndpoint = { readonly url: string; readonly node?: string; readon
  * Adds an endpoint and a host for every node, and offers to remove the entries of nodes that have left the cluster.
  * Returns the name of each node's host.
  */
-export async function synchronizeNodes(session: Session, cluster: ConnectedCluster): Promise<Map<string, string>> {
+export async function synchronizeNodes(session: SetupSession, cluster: ConnectedCluster): Promise<Map<string, string>> {
   const { draft, dialogue } = session
   const { name, survey } = cluster
   const before = session.configuration()
-  const settings = configuredClusters(before).find((each) => each.settings.cluster === name)?.settings
-  const configured = settings === undefined ? [] : await identifyEndpoints(settings, survey)
-  const lacking = survey.nodes.filter(({ name }) => !configured.some((each) => each.node === name && !each.isOutdated))
-  const { found, ca } = await findEndpoints(cluster, lacking)
+  const settings = configuredClusters(before).find((entry) => entry.settings.cluster === name)?.settings
+  const configuredEndpoints = settings === undefined ? [] : await identifyEndpoints(settings, survey)
+  const nodesWithoutEndpoint = survey.nodes.filter(
+    ({ name }) => !configuredEndpoints.some((entry) => entry.node === name && !entry.isOutdated),
+  )
+  const { found, ca } = await findEndpoints(cluster, nodesWithoutEndpoint)
   const hosts = await matchHosts(session, cluster, found)
 
   if (settings === undefined) draft.append(['proxmox'], { cluster: name, token: cluster.token })
   const path = [
     'proxmox',
-    settings === undefined ? before.proxmox.length : before.proxmox.findIndex((each) => each.cluster === name),
+    settings === undefined ? before.proxmox.length : before.proxmox.findIndex((entry) => entry.cluster === name),
   ]
-  writeEndpoints(session, path, { name, found, ca, configured })
-  const added: string[] = []
+  writeEndpoints(session, path, { name, found, ca, configured: configuredEndpoints })
+  const addedNodes: string[] = []
   for (const node of survey.nodes) {
     const index = draft.entries(['hosts']).findIndex((host) => host.name === hosts.get(node.name))
     const endpoint = found.get(node.name)
     if (index >= 0 && before.hosts[index]?.cluster !== name) draft.set(['hosts', index, 'cluster'], name)
-    const former = configured.find((each) => each.node === node.name)?.url
-    const url = endpoint?.url ?? former
+    const previousUrl = configuredEndpoints.find((entry) => entry.node === node.name)?.url
+    const url = endpoint?.url ?? previousUrl
     // If a host had the same address as its endpoint and the endpoint has a new IP address, update the host as well.
-    const [from, to = ''] = [former, endpoint?.trouble === undefined ? url : former].map(
-      (each) => each && hostAndPortOf(each).host,
+    const [from, to = ''] = [previousUrl, endpoint?.trouble === undefined ? url : previousUrl].map(
+      (entry) => entry && parseHostAndPort(entry).host,
     )
     if (index >= 0 && before.hosts[index]?.address === from && isIP(to) !== 0)
       draft.set(['hosts', index, 'address'], to)
     if (index < 0 && url !== undefined) {
       hosts.set(node.name, addHost(draft, name, node, url))
-      added.push(node.name)
+      addedNodes.push(node.name)
     }
-    if (lacking.includes(node)) reportEndpoint(session, node, endpoint)
+    if (nodesWithoutEndpoint.includes(node)) reportEndpoint(session, node, endpoint)
   }
-  if (settings !== undefined && added.length > 0 && before.powerDevices.length > 0) {
-    session.nextCommands.set('setup power', `assigns an outlet to ${list(added)}`)
+  if (settings !== undefined && addedNodes.length > 0 && before.powerDevices.length > 0) {
+    session.nextCommands.set('setup power', `assigns an outlet to ${formatList(addedNodes)}`)
   }
-  if (settings !== undefined && added.length > 0 && before.ups !== undefined) {
-    session.nextCommands.set('setup ups', `shuts ${list(added)} down in a power failure`)
+  if (settings !== undefined && addedNodes.length > 0 && before.ups !== undefined) {
+    session.nextCommands.set('setup ups', `shuts ${formatList(addedNodes)} down in a power failure`)
   }
-  const left = configured.filter(({ node }) => node !== undefined && !survey.nodes.some(({ name }) => name === node))
-  for (const endpoint of left) await offerRemoval(session, path, name, endpoint, new Set(hosts.values()))
-  if (lacking.length + added.length + left.length === 0) dialogue.say('plain', 'No node has joined or left.')
+  const departedEndpoints = configuredEndpoints.filter(
+    ({ node }) => node !== undefined && !survey.nodes.some(({ name }) => name === node),
+  )
+  for (const endpoint of departedEndpoints) await offerRemoval(session, path, name, endpoint, new Set(hosts.values()))
+  if (nodesWithoutEndpoint.length + addedNodes.length + departedEndpoints.length === 0)
+    dialogue.say('plain', 'No node has joined or left.')
   return hosts
 }
 
 /** Finds the node behind each configured endpoint, and whether its certificate is still accepted. */
-function identifyEndpoints(settings: ProxmoxSettings, survey: ClusterSurvey): Promise<ConfiguredEndpoint[]> {
+function identifyEndpoints(settings: ProxmoxSettings, survey: DiscoveredCluster): Promise<ConfiguredEndpoint[]> {
   return Promise.all(
     settings.endpoints.map(async ({ url, node, tls = settings.tls }) => {
-      const read = await surveyCluster(callerOf({ url, tls }, settings.auth))
-      const { host } = hostAndPortOf(url)
-      const answering = read.ok ? read.survey.nodes.find(({ local }) => local) : undefined
-      const atAddress = survey.nodes.find(({ name, ip }) => ip === host || name === host.split('.')[0])
-      const name = node ?? (answering ?? atAddress)?.name
-      const isUntrusted = !read.ok && (read.code === 'tls' || read.code === 'fingerprint-mismatch')
-      const hasMoved = !read.ok && survey.nodes.some((each) => each.local && each.name === name)
+      const result = await discoverCluster(createApiCaller({ url, tls }, settings.auth))
+      const { host } = parseHostAndPort(url)
+      const respondingNode = result.ok ? result.survey.nodes.find(({ local }) => local) : undefined
+      const nodeAtAddress = survey.nodes.find(({ name, ip }) => ip === host || name === host.split('.')[0])
+      const name = node ?? (respondingNode ?? nodeAtAddress)?.name
+      const isUntrusted = !result.ok && (result.code === 'tls' || result.code === 'fingerprint-mismatch')
+      const hasMoved = !result.ok && survey.nodes.some((candidate) => candidate.local && candidate.name === name)
       return { url, node: name, isOutdated: isUntrusted || hasMoved }
     }),
   )
 }
 
-async function findEndpoints({ call, via, survey }: ConnectedCluster, nodes: readonly SurveyedNode[]) {
-  const local = survey.nodes.find((node) => node.local)
-  const own = nodes.length === 0 || local === undefined ? {} : await readNodeCertificates(call, local.name)
+async function findEndpoints({ call, via, survey }: ConnectedCluster, nodes: readonly DiscoveredNode[]) {
+  const localNode = survey.nodes.find((node) => node.local)
+  const localCertificates =
+    nodes.length === 0 || localNode === undefined ? {} : await readNodeCertificates(call, localNode.name)
   const endpoints = await Promise.all(
     nodes.map(async (node) => {
-      const { served } = node.local
-        ? own
+      const { servedCertificate } = node.local
+        ? localCertificates
         : node.online
           ? await readNodeCertificates(call, node.name)
-          : { served: undefined }
-      return [node.name, await findNodeEndpoint(node, { ca: own.ca, served }, via)] as const
+          : { servedCertificate: undefined }
+      return [node.name, await findNodeEndpoint(node, { ca: localCertificates.ca, servedCertificate }, via)] as const
     }),
   )
-  return { ca: own.ca, found: new Map(endpoints.flatMap(([name, each]) => (each ? [[name, each] as const] : []))) }
+  return {
+    ca: localCertificates.ca,
+    found: new Map(endpoints.flatMap(([name, endpoint]) => (endpoint ? [[name, endpoint] as const] : []))),
+  }
 }
 
 /** Returns the configured host of each node. A matching host that is not in any cluster is adopted with its outlets. */
-async function matchHosts(session: Session, cluster: ConnectedCluster, found: ReadonlyMap<string, NodeEndpoint>) {
+async function matchHosts(session: SetupSession, cluster: ConnectedCluster, found: ReadonlyMap<string, NodeEndpoint>) {
   const { hosts, proxmox } = session.configuration()
   const { nodes } = cluster.survey
   const matched = new Map(
-    hostsByNode(
+    matchNodesToHosts(
       nodes,
       hosts.filter((host) => host.cluster === cluster.name),
     ),
   )
-  const written = session.draft.entries(['hosts']).map(({ name }) => name)
-  const free = hosts.filter(
+  const draftHostNames = session.draft.entries(['hosts']).map(({ name }) => name)
+  const unassignedHosts = hosts.filter(
     (host) =>
-      written.includes(host.name) &&
+      draftHostNames.includes(host.name) &&
       host.cluster !== cluster.name &&
-      !proxmox.some((each) => each.cluster === host.cluster),
+      !proxmox.some((entry) => entry.cluster === host.cluster),
   )
-  const unmatched = nodes.filter(({ name }) => !matched.has(name))
-  for (const [name, hostName] of hostsByNode(unmatched, free)) {
-    const [node, host] = [nodes.find((each) => each.name === name), free.find((each) => each.name === hostName)]
+  const unmatchedNodes = nodes.filter(({ name }) => !matched.has(name))
+  for (const [name, hostName] of matchNodesToHosts(unmatchedNodes, unassignedHosts)) {
+    const [node, host] = [
+      nodes.find((entry) => entry.name === name),
+      unassignedHosts.find((entry) => entry.name === hostName),
+    ]
     const url = found.get(name)?.url
-    const addresses = [node?.ip, url && hostAndPortOf(url).host]
+    const addresses = [node?.ip, url && parseHostAndPort(url).host]
     // Different sites often use the same node name, such as pve1. Confusing them would cut power to the wrong machine.
-    const isDoubtful =
+    const isAmbiguous =
       host !== undefined && host.node === undefined && isIP(host.address) !== 0 && !addresses.includes(host.address)
     const question = `Is the configured host ${hostName} (${host?.address}) the same machine as node ${name} (${node?.ip})?`
     const isSame =
-      !isDoubtful ||
+      !isAmbiguous ||
       (session.options.matchByName ?? (await session.dialogue.confirm(question, false, { option: 'matchByName' })))
     if (isSame) matched.set(name, hostName)
   }
@@ -160,29 +172,30 @@ type EndpointChanges = {
   readonly configured: readonly ConfiguredEndpoint[]
 }
 
-function writeEndpoints(session: Session, path: readonly (string | number)[], changes: EndpointChanges): void {
+function writeEndpoints(session: SetupSession, path: readonly (string | number)[], changes: EndpointChanges): void {
   const { draft } = session
   const { name, found, ca, configured } = changes
-  const trusts = [...found.values()].map(({ trust }) => trust)
-  let shared = draft.get([...path, 'tls']) as TlsSettings | undefined
-  const authority = ca !== undefined && trusts.includes('ca') ? { ca: caFile(session, name, ca, shared) } : undefined
+  const trustModes = [...found.values()].map(({ trust }) => trust)
+  let clusterTls = draft.get([...path, 'tls']) as TlsSettings | undefined
+  const caTls =
+    ca !== undefined && trustModes.includes('ca') ? { ca: ensureCaFile(session, name, ca, clusterTls) } : undefined
   // An endpoint cannot opt out of the cluster's `tls` setting, so public CAs are trusted only if that setting is
   // absent.
-  if (trusts.includes('public') && shared !== undefined) {
+  if (trustModes.includes('public') && clusterTls !== undefined) {
     for (const index of configured.keys()) {
       if (draft.get([...path, 'endpoints', index, 'tls']) === undefined)
-        draft.set([...path, 'endpoints', index, 'tls'], shared)
+        draft.set([...path, 'endpoints', index, 'tls'], clusterTls)
     }
     draft.remove([...path, 'tls'])
-    shared = undefined
-  } else if (configured.length === 0 && authority !== undefined && !trusts.includes('public')) {
-    draft.set([...path, 'tls'], authority)
-    shared = authority
+    clusterTls = undefined
+  } else if (configured.length === 0 && caTls !== undefined && !trustModes.includes('public')) {
+    draft.set([...path, 'tls'], caTls)
+    clusterTls = caTls
   }
   for (const [node, { url, trust, trouble }] of found) {
-    const own = trust === 'ca' ? authority : trust === 'public' ? undefined : trust
-    const endpoint = { node, url, tls: isDeepStrictEqual(own, shared) ? undefined : own }
-    const index = configured.findIndex((each) => each.node === node)
+    const endpointTls = trust === 'ca' ? caTls : trust === 'public' ? undefined : trust
+    const endpoint = { node, url, tls: isDeepStrictEqual(endpointTls, clusterTls) ? undefined : endpointTls }
+    const index = configured.findIndex((existing) => existing.node === node)
     if (index < 0) draft.append([...path, 'endpoints'], endpoint)
     else if (trouble === undefined) draft.set([...path, 'endpoints', index], endpoint)
   }
@@ -192,9 +205,15 @@ function writeEndpoints(session: Session, path: readonly (string | number)[], ch
  * Returns the path of a file with the cluster's CA. The configured file is reused if it contains this CA; otherwise a
  * new file is created.
  */
-function caFile({ installation }: Session, cluster: string, ca: string, shared: TlsSettings | undefined): string {
+function ensureCaFile(
+  { installation }: SetupSession,
+  cluster: string,
+  ca: string,
+  clusterTls: TlsSettings | undefined,
+): string {
   try {
-    if (shared !== undefined && 'ca' in shared && readFileSync(shared.ca, 'utf8').includes(ca.trim())) return shared.ca
+    if (clusterTls !== undefined && 'ca' in clusterTls && readFileSync(clusterTls.ca, 'utf8').includes(ca.trim()))
+      return clusterTls.ca
   } catch {
     // An unreadable file is replaced, just like a file that contains a different CA.
   }
@@ -205,44 +224,49 @@ function caFile({ installation }: Session, cluster: string, ca: string, shared: 
  * Returns the configuration entry for a host. Loopback addresses, which the lab uses, get no ping probe because they
  * respond to pings even if the host is down.
  */
-export function watchedHost(name: string, address: string, cluster?: string, port = PROXMOX_PORT) {
+export function buildHostEntry(name: string, address: string, cluster?: string, port = PROXMOX_PORT) {
   const https = port === PROXMOX_PORT ? 'https' : { https: { port } }
   const probes = address.startsWith('127.') ? [https] : port === PROXMOX_PORT ? undefined : ['icmp', https]
   return { name, address, cluster, probes }
 }
 
-function addHost(draft: Draft, cluster: string, node: SurveyedNode, url: string): string {
+function addHost(draft: Draft, cluster: string, node: DiscoveredNode, url: string): string {
   const isTaken = (name: string) =>
     draft.entries(['hosts']).some((host) => String(host.name).toLowerCase() === name.toLowerCase())
-  const name = isTaken(node.name) || node.name === NO_NODE ? freeName(`${cluster}-${node.name}`, isTaken) : node.name
-  const { host, port } = hostAndPortOf(url)
+  const name =
+    isTaken(node.name) || node.name === NOT_A_NODE ? findUnusedName(`${cluster}-${node.name}`, isTaken) : node.name
+  const { host, port } = parseHostAndPort(url)
   // An IP address keeps working if the DNS server is a guest of the node that has died.
   const address = isIP(host) !== 0 || node.ip === undefined ? host : node.ip
-  const entry = watchedHost(name, address, cluster, address === host ? port : undefined)
+  const entry = buildHostEntry(name, address, cluster, address === host ? port : undefined)
   draft.append(['hosts'], name === node.name ? entry : { ...entry, node: node.name })
   return name
 }
 
 function reportEndpoint(
-  { dialogue }: Session,
-  { name, online }: SurveyedNode,
+  { dialogue }: SetupSession,
+  { name, online }: DiscoveredNode,
   endpoint: NodeEndpoint | undefined,
 ): void {
-  const again = 'run `setup proxmox` again'
-  const elsewhere = ' If this machine reaches it at another address, run `setup proxmox --address ADDRESS` afterwards.'
+  const rerunHint = 'run `setup proxmox` again'
+  const addressHint =
+    ' If this machine reaches it at another address, run `setup proxmox --address ADDRESS` afterwards.'
   if (endpoint === undefined) {
     dialogue.say(
       'warning',
-      `${name} was skipped because the cluster does not know its address. When it is online, ${again}.`,
+      `${name} was skipped because the cluster does not know its address. When it is online, ${rerunHint}.`,
     )
   } else if (endpoint.trouble !== undefined) {
     dialogue.say(
       'warning',
-      `${name}: ${endpoint.trouble} It will be monitored anyway, and will count as down until it responds.${online ? elsewhere : ''}`,
+      `${name}: ${endpoint.trouble} It will be monitored anyway, and will count as down until it responds.${online ? addressHint : ''}`,
     )
   } else if (typeof endpoint.trust === 'object') {
-    const why = 'Its certificate was pinned because no trusted CA can verify it for this address.'
-    dialogue.say('warning', `${name} responds at ${endpoint.url}. ${why} After the certificate is renewed, ${again}.`)
+    const reason = 'Its certificate was pinned because no trusted CA can verify it for this address.'
+    dialogue.say(
+      'warning',
+      `${name} responds at ${endpoint.url}. ${reason} After the certificate is renewed, ${rerunHint}.`,
+    )
   } else {
     const signer = endpoint.trust === 'ca' ? 'the cluster’s CA' : 'a public CA'
     dialogue.say('good', `${name} responds at ${endpoint.url}, verified by ${signer}.`)
@@ -250,20 +274,27 @@ function reportEndpoint(
 }
 
 async function offerRemoval(
-  session: Session,
+  session: SetupSession,
   path: readonly (string | number)[],
   cluster: string,
   { url, node = '' }: ConfiguredEndpoint,
-  current: ReadonlySet<string>,
+  currentHosts: ReadonlySet<string>,
 ): Promise<void> {
   const { dialogue, draft, options } = session
-  const gone = `${node} is no longer in cluster ${cluster}.`
-  if (!(options.removeNodes ?? (await dialogue.confirm(`${gone} Stop monitoring it?`, false, { unattended: false })))) {
-    if (!dialogue.canAsk) dialogue.say('warning', `${gone} Pass --remove-nodes to remove it.`)
+  const departureNotice = `${node} is no longer in cluster ${cluster}.`
+  if (
+    !(
+      options.removeNodes ??
+      (await dialogue.confirm(`${departureNotice} Stop monitoring it?`, false, { unattended: false }))
+    )
+  ) {
+    if (!dialogue.canPrompt) dialogue.say('warning', `${departureNotice} Pass --remove-nodes to remove it.`)
     return
   }
-  const candidates = session.configuration().hosts.filter((host) => host.cluster === cluster && !current.has(host.name))
-  const host = hostsByNode([{ name: node, ip: hostAndPortOf(url).host }], candidates).get(node)
+  const candidates = session
+    .configuration()
+    .hosts.filter((host) => host.cluster === cluster && !currentHosts.has(host.name))
+  const host = matchNodesToHosts([{ name: node, ip: parseHostAndPort(url).host }], candidates).get(node)
   draft.removeFrom([...path, 'endpoints'], (entry) => isRecord(entry) && entry.url === url)
   if (host !== undefined) removeHost(draft, host)
   dialogue.say('good', `Removed ${node}.`)

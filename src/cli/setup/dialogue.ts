@@ -1,9 +1,9 @@
 import { readFileSync } from 'node:fs'
-import { decodeText } from '../../config/saved-text.ts'
+import { decodeText } from '../../config/text-encoding.ts'
 import { readFileBounded } from '../../io/process/read-bounded.ts'
 import type { Exit } from '../exit-codes.ts'
 import type { Terminal } from '../terminal.ts'
-import { flagOf, type OptionOf, type SetupOptions } from './options.ts'
+import { formatFlag, type OptionsOfType, type SetupOptions } from './options.ts'
 
 const MAX_SECRET_BYTES = 64 * 1024
 const PIPE_TIMEOUT_MS = 60_000
@@ -15,7 +15,7 @@ export type Choice<Value extends string = string> = {
 }
 
 /** `copy` is text that the user must be able to copy, so it is neither wrapped nor decorated. */
-export type Tone = 'title' | 'heading' | 'plain' | 'good' | 'warning' | 'error' | 'copy' | 'end'
+export type MessageStyle = 'title' | 'heading' | 'plain' | 'good' | 'warning' | 'error' | 'copy' | 'end'
 
 /** The interactive terminal prompts. Each method returns undefined if the user cancels. */
 export interface Prompts {
@@ -24,14 +24,14 @@ export interface Prompts {
   confirm(message: string, initial: boolean): Promise<boolean | undefined>
   select(message: string, choices: readonly Choice[], initial?: string): Promise<string | undefined>
   multiselect(message: string, choices: readonly Choice[], initial: readonly string[]): Promise<string[] | undefined>
-  print(tone: Tone, text: string): void
+  print(tone: MessageStyle, text: string): void
 }
 
 /**
  * Aborts `setup` before anything is written. This is an exception and not a return value, because any of dozens of
  * prompts can abort the run.
  */
-export class SetupStopped extends Error {
+export class SetupAbortedError extends Error {
   readonly exit: Exit
 
   constructor(exit: Exit, sentence: string) {
@@ -41,7 +41,7 @@ export class SetupStopped extends Error {
 }
 
 /** Thrown to skip the current step and undo its changes. */
-export class StepSkipped extends Error {}
+export class StepSkippedError extends Error {}
 
 type Question<Option, Value> = {
   /**
@@ -59,21 +59,21 @@ type Question<Option, Value> = {
 export class Dialogue {
   readonly #terminal: Terminal
   readonly #prompts: Prompts | undefined
-  readonly #unused: Record<string, unknown>
-  #hasReadInput = false
+  readonly #unusedOptions: Record<string, unknown>
+  #hasReadStdin = false
 
   constructor(terminal: Terminal, options: SetupOptions, prompts: Prompts | undefined) {
     this.#terminal = terminal
     this.#prompts = prompts
-    this.#unused = { ...options }
+    this.#unusedOptions = { ...options }
   }
 
-  get canAsk(): boolean {
+  get canPrompt(): boolean {
     return this.#prompts !== undefined
   }
 
   has(option: keyof SetupOptions): boolean {
-    return this.#unused[option] !== undefined
+    return this.#unusedOptions[option] !== undefined
   }
 
   hasAny(...options: readonly (keyof SetupOptions)[]): boolean {
@@ -82,104 +82,112 @@ export class Dialogue {
 
   take<Option extends keyof SetupOptions>(option: Option | undefined): SetupOptions[Option] | undefined {
     if (option === undefined) return undefined
-    const value = this.#unused[option] as SetupOptions[Option]
-    this.#unused[option] = undefined
+    const value = this.#unusedOptions[option] as SetupOptions[Option]
+    this.#unusedOptions[option] = undefined
     return value
   }
 
-  say(tone: Tone, text: string): void {
+  say(tone: MessageStyle, text: string): void {
     if (this.#prompts !== undefined) this.#prompts.print(tone, text)
     else if (tone === 'warning' || tone === 'error') this.#terminal.err(text)
     else if (tone === 'copy') this.#terminal.raw(`${text}\n`)
     else this.#terminal.out(tone === 'heading' ? `\n${text}` : text)
   }
 
-  async text(message: string, question: Question<OptionOf<string>, string> & { initial?: string } = {}) {
+  async text(message: string, question: Question<OptionsOfType<string>, string> & { initial?: string } = {}) {
     const answer =
-      this.take(question.option) ?? (await this.#ask(message, question, (p) => p.text(message, question.initial)))
+      this.take(question.option) ??
+      (await this.#prompt(message, question, (prompts) => prompts.text(message, question.initial)))
     return answer.trim()
   }
 
   /**
    * Asks for a secret. The option takes a file path, so that the secret does not appear in `ps` or the shell history.
    */
-  async secret(message: string, question: Question<OptionOf<string>, string> = {}): Promise<string> {
+  async secret(message: string, question: Question<OptionsOfType<string>, string> = {}): Promise<string> {
     const file = this.take(question.option)
     if (file === undefined || question.option === undefined)
-      return this.#ask(message, question, (p) => p.secret(message))
-    return this.#readSecret(flagOf(question.option), file)
+      return this.#prompt(message, question, (prompts) => prompts.secret(message))
+    return this.#readSecret(formatFlag(question.option), file)
   }
 
-  async confirm(message: string, initial: boolean, question: Question<OptionOf<boolean>, boolean> = {}) {
-    return this.take(question.option) ?? this.#ask(message, question, (p) => p.confirm(message, initial))
+  async confirm(message: string, initial: boolean, question: Question<OptionsOfType<boolean>, boolean> = {}) {
+    return this.take(question.option) ?? this.#prompt(message, question, (prompts) => prompts.confirm(message, initial))
   }
 
   async select<const Value extends string>(
     message: string,
     choices: readonly Choice<Value>[],
-    question: Question<OptionOf<string>, Value> & { initial?: Value } = {},
+    question: Question<OptionsOfType<string>, Value> & { initial?: Value } = {},
   ): Promise<Value> {
-    const given = this.take(question.option)
-    if (given !== undefined) return this.#among(choices, given, question.option)
-    return (await this.#ask<string>(message, question, (p) => p.select(message, choices, question.initial))) as Value
+    const flagValue = this.take(question.option)
+    if (flagValue !== undefined) return this.#validateChoice(choices, flagValue, question.option)
+    return (await this.#prompt<string>(message, question, (prompts) =>
+      prompts.select(message, choices, question.initial),
+    )) as Value
   }
 
   async multiselect<const Value extends string>(
     message: string,
     choices: readonly Choice<Value>[],
-    question: Question<OptionOf<string>, readonly Value[]> & { initial: readonly Value[] },
+    question: Question<OptionsOfType<string>, readonly Value[]> & { initial: readonly Value[] },
   ): Promise<readonly Value[]> {
-    const given = this.take(question.option)
-    if (given !== undefined) return splitList(given).map((each) => this.#among(choices, each, question.option))
-    return (await this.#ask<readonly string[]>(message, question, (p) =>
-      p.multiselect(message, choices, question.initial),
+    const flagValue = this.take(question.option)
+    if (flagValue !== undefined)
+      return splitList(flagValue).map((item) => this.#validateChoice(choices, item, question.option))
+    return (await this.#prompt<readonly string[]>(message, question, (prompts) =>
+      prompts.multiselect(message, choices, question.initial),
     )) as Value[]
   }
 
-  async #ask<Value>(
+  async #prompt<Value>(
     message: string,
     { option, unattended }: Question<keyof SetupOptions, Value>,
-    ask: (prompts: Prompts) => Promise<Value | undefined>,
+    showPrompt: (prompts: Prompts) => Promise<Value | undefined>,
   ): Promise<Value> {
     if (this.#prompts !== undefined) {
-      const answer = await ask(this.#prompts)
-      if (answer === undefined) throw new SetupStopped('interrupted', 'Cancelled.')
+      const answer = await showPrompt(this.#prompts)
+      if (answer === undefined) throw new SetupAbortedError('interrupted', 'Cancelled.')
       return answer
     }
     if (unattended !== undefined) return unattended
     const question = message.replace(/ \([^()]*\)$/, '')
-    const remedy = option === undefined ? 'Run setup in a terminal.' : `Answer it with ${flagOf(option)}.`
-    throw new SetupStopped('usage', `Cannot ask "${question}" without a terminal. ${remedy}`)
+    const remedy = option === undefined ? 'Run setup in a terminal.' : `Answer it with ${formatFlag(option)}.`
+    throw new SetupAbortedError('usage', `Cannot ask "${question}" without a terminal. ${remedy}`)
   }
 
-  #among<Value extends string>(choices: readonly Choice<Value>[], given: string, option?: keyof SetupOptions): Value {
-    const choice = choices.find(({ value }) => value === given)
+  #validateChoice<Value extends string>(
+    choices: readonly Choice<Value>[],
+    flagValue: string,
+    option?: keyof SetupOptions,
+  ): Value {
+    const choice = choices.find(({ value }) => value === flagValue)
     if (choice !== undefined) return choice.value
     const expected = choices.map(({ value }) => value).join(', ')
-    throw new SetupStopped('usage', `${option && flagOf(option)} ${given}: expected one of ${expected}.`)
+    throw new SetupAbortedError('usage', `${option && formatFlag(option)} ${flagValue}: expected one of ${expected}.`)
   }
 
   #readSecret(flag: string, file: string): string {
-    if (file === '-' && this.#hasReadInput)
-      throw new SetupStopped('usage', `${flag}: only one secret can come from standard input.`)
-    this.#hasReadInput ||= file === '-'
+    if (file === '-' && this.#hasReadStdin)
+      throw new SetupAbortedError('usage', `${flag}: only one secret can come from standard input.`)
+    this.#hasReadStdin ||= file === '-'
     let text: string
     try {
       text = decodeText(file === '-' ? readFileSync(0) : readFileBounded(file, MAX_SECRET_BYTES, PIPE_TIMEOUT_MS))
     } catch (error) {
       // The file name is not shown, because the user may have passed the secret itself by mistake.
       const { code } = error as NodeJS.ErrnoException
-      throw new SetupStopped(
+      throw new SetupAbortedError(
         'usage',
         `Could not read the file passed to ${flag} (${code}). Specify a file that contains the secret.`,
       )
     }
     const secret = text.replace(/^\uFEFF|[\r\n]+$/g, '')
-    if (secret === '') throw new SetupStopped('usage', `The file passed to ${flag} is empty.`)
+    if (secret === '') throw new SetupAbortedError('usage', `The file passed to ${flag} is empty.`)
     return secret
   }
 }
 
 export function splitList(text: string): string[] {
-  return text.split(/[\s,]+/).filter((each) => each !== '')
+  return text.split(/[\s,]+/).filter((item) => item !== '')
 }

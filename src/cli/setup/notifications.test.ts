@@ -1,5 +1,5 @@
 import { expect, test } from 'vitest'
-import { settingsOfUrl } from '../../app/alerting/url-notifier.ts'
+import { parseUrlSettings } from '../../app/alerting/url-notifier.ts'
 import { InMemorySecret } from '../../config/secret.ts'
 import type { Dialogue } from './dialogue.ts'
 import { askForOtherChannel, guessChannelType, guessHeartbeatType } from './notifications.ts'
@@ -34,6 +34,6 @@ test.each([
   const left = [...answers]
   const next = async () => left.shift()
   const url = await askForOtherChannel({ select: next, text: next, secret: next } as unknown as Dialogue)
-  expect(JSON.stringify(settingsOfUrl(new InMemorySecret(url)))).toContain(expected)
+  expect(JSON.stringify(parseUrlSettings(new InMemorySecret(url)))).toContain(expected)
   expect(left).toEqual([])
 })

@@ -2,28 +2,29 @@ import { randomBytes } from 'node:crypto'
 import { hostname } from 'node:os'
 import { isDeepStrictEqual } from 'node:util'
 import { createChannels } from '../../app/alerting/create-channels.ts'
-import { channelUrlProblem, driverOfUrl } from '../../app/alerting/url-notifier.ts'
+import { findUrlDriver, validateChannelUrl } from '../../app/alerting/url-notifier.ts'
 import { lookUpDriver, REGISTRIES } from '../../app/registry.ts'
-import { freeName } from '../../app/setup/draft.ts'
+import { findUnusedName } from '../../app/setup/draft.ts'
 import { InMemorySecret } from '../../config/secret.ts'
 import { composeTestMessage } from '../../core/alerts/delivery/compose.ts'
-import { asClause, list } from '../../core/phrase.ts'
+import { asClause, formatList } from '../../core/format.ts'
 import type { Dialogue } from './dialogue.ts'
-import { type Attempt, failed, type Session } from './session.ts'
+import { attemptFailure, type SetupResult, type SetupSession } from './session.ts'
 
 const SEND_TIMEOUT_MS = 60_000
-const UUID_AT_END = /\/[0-9a-f]{8}(?:-[0-9a-f]{4}){3}-[0-9a-f]{12}\/?$/
+const TRAILING_UUID_PATTERN = /\/[0-9a-f]{8}(?:-[0-9a-f]{4}){3}-[0-9a-f]{12}\/?$/
 
 /** Adds a channel and a heartbeat, and tests each of them immediately. */
-export async function setUpNotifications(session: Session): Promise<void> {
+export async function setUpNotifications(session: SetupSession): Promise<void> {
   const { dialogue } = session
   const { channels, heartbeats } = session.configuration().alerting
   const names = [...channels, ...heartbeats].map(({ name }) => name)
-  if (names.length > 0) dialogue.say('plain', `Already set up: ${list(names)}. Anything you enter now will be added.`)
+  if (names.length > 0)
+    dialogue.say('plain', `Already set up: ${formatList(names)}. Anything you enter now will be added.`)
   // A script that wants no channel at all must skip this step explicitly.
   const isOptional = channels.length > 0 || dialogue.has('heartbeatFile')
   await session.attempt(() => addChannel(session, isOptional))
-  if (dialogue.canAsk && !dialogue.has('heartbeatFile')) {
+  if (dialogue.canPrompt && !dialogue.has('heartbeatFile')) {
     dialogue.say(
       'plain',
       'If the watchdog loses power or its network connection, only an external heartbeat monitor can alert you. Healthchecks.io has a free plan, and Uptime Kuma works too.',
@@ -32,39 +33,39 @@ export async function setUpNotifications(session: Session): Promise<void> {
   await session.attempt(() => addHeartbeat(session))
 }
 
-async function addChannel(session: Session, isOptional: boolean): Promise<Attempt> {
+async function addChannel(session: SetupSession, isOptional: boolean): Promise<SetupResult> {
   const { dialogue } = session
   const message = 'Discord webhook, Slack webhook or ntfy topic URL (Enter for other channels)'
-  const pasted = await dialogue.secret(message, { option: 'channelFile', unattended: isOptional ? '' : undefined })
-  const address = pasted.trim() || (dialogue.canAsk ? await askForOtherChannel(dialogue) : '')
+  const input = await dialogue.secret(message, { option: 'channelFile', unattended: isOptional ? '' : undefined })
+  const address = input.trim() || (dialogue.canPrompt ? await askForOtherChannel(dialogue) : '')
   if (address === '') return { ok: true }
-  const described = await describeChannel(session, address)
-  if (!described.ok) return described
-  const name = addEntry(session, 'channels', described.name, described.entry)
+  const channel = await buildChannelEntry(session, address)
+  if (!channel.ok) return channel
+  const name = addEntry(session, 'channels', channel.name, channel.entry)
   const { alerting } = session.configuration()
   const { notifiers } = await createChannels(
-    alerting.channels.filter((each) => each.name === name),
+    alerting.channels.filter((candidate) => candidate.name === name),
     1,
   )
   const sender = { sender: alerting.alerts.sender ?? hostname() }
-  const test = composeTestMessage('test', randomBytes(8).toString('hex'), sender, Date.now())
+  const testMessage = composeTestMessage('test', randomBytes(8).toString('hex'), sender, Date.now())
   for (const notifier of notifiers) {
-    const sent = await notifier.send({ message: test, plain: false }, AbortSignal.timeout(SEND_TIMEOUT_MS))
+    const result = await notifier.send({ message: testMessage, plain: false }, AbortSignal.timeout(SEND_TIMEOUT_MS))
     await notifier.close()
-    if (!sent.ok)
-      return failed(
-        `The test message was not accepted: ${withoutStop(sent.sentence)}. Check the address.`,
+    if (!result.ok)
+      return attemptFailure(
+        `The test message was not accepted: ${stripTrailingPeriod(result.sentence)}. Check the address.`,
         'unavailable',
       )
   }
-  if (!dialogue.canAsk) dialogue.say('good', `${name} accepted a test message.`)
+  if (!dialogue.canPrompt) dialogue.say('good', `${name} accepted a test message.`)
   const hasArrived = await dialogue.confirm('A test message was sent. Did it arrive?', true, { unattended: true })
   return hasArrived
     ? { ok: true }
-    : failed('The message may have gone to a different channel. Check it, or try another channel.')
+    : attemptFailure('The message may have gone to a different channel. Check it, or try another channel.')
 }
 
-const withoutStop = (sentence: string) => sentence.replace(/\.$/, '')
+const stripTrailingPeriod = (sentence: string) => sentence.replace(/\.$/, '')
 
 /** Asks for the settings of a channel type that has no URL to paste, such as e-mail, and builds the URL from them. */
 export async function askForOtherChannel(dialogue: Dialogue): Promise<string> {
@@ -75,46 +76,52 @@ export async function askForOtherChannel(dialogue: Dialogue): Promise<string> {
     { value: 'gotify', label: 'Gotify' },
     { value: 'pushover', label: 'Pushover' },
   ])
-  const secret = async (message: string) => (await dialogue.secret(message)).trim()
-  const encoded = async (message: string) => encodeURIComponent(await dialogue.text(message))
+  const askSecret = async (message: string) => (await dialogue.secret(message)).trim()
+  const askUrlEncoded = async (message: string) => encodeURIComponent(await dialogue.text(message))
   switch (kind) {
     case 'none':
       return ''
     case 'telegram':
-      return `telegram://${await secret('Bot token from @BotFather')}@telegram?chats=${await encoded('Chat ID')}`
+      return `telegram://${await askSecret('Bot token from @BotFather')}@telegram?chats=${await askUrlEncoded('Chat ID')}`
     case 'pushover':
-      return `pushover://shoutrrr:${await secret('Application API token')}@${await secret('Your user key')}`
+      return `pushover://shoutrrr:${await askSecret('Application API token')}@${await askSecret('Your user key')}`
     case 'gotify': {
       const server = await dialogue.text('Server URL, such as https://gotify.example.org')
-      const token = await secret('Application token')
+      const token = await askSecret('Application token')
       return `gotify://${server.replace(/^https?:\/\/|\/$/g, '')}/${token}${server.startsWith('http://') ? '?disabletls=yes' : ''}`
     }
     case 'email': {
       const server = await dialogue.text('Mail server and port, such as smtp.example.org:587')
-      const user = await encoded('User name (Enter if no login is required)')
+      const user = await askUrlEncoded('User name (Enter if no login is required)')
       const login = user === '' ? '' : `${user}:${encodeURIComponent(await dialogue.secret('Password'))}@`
-      const [from, to] = [await encoded('Sender address'), await encoded('Recipient address')]
+      const [from, to] = [await askUrlEncoded('Sender address'), await askUrlEncoded('Recipient address')]
       return `${server.endsWith(':465') ? 'smtps' : 'smtp'}://${login}${server}/?from=${from}&to=${to}`
     }
   }
 }
 
-type Entry = Readonly<Record<string, unknown>>
+type ConfigEntry = Readonly<Record<string, unknown>>
 
 /** Converts an address into a channel entry. The address is a secret, so it never appears in a message. */
-async function describeChannel(session: Session, typed: string): Promise<Attempt<{ name: string; entry: Entry }>> {
-  const address = /^[\w.-]+(?::\d+)?\//.test(typed) ? `https://${typed}` : typed
+async function buildChannelEntry(
+  session: SetupSession,
+  input: string,
+): Promise<SetupResult<{ name: string; entry: ConfigEntry }>> {
+  const address = /^[\w.-]+(?::\d+)?\//.test(input) ? `https://${input}` : input
   const url = URL.parse(address)
-  if (url === null) return failed('That is not a valid URL. It should begin with https://.')
+  if (url === null) return attemptFailure('That is not a valid URL. It should begin with https://.')
   if (!/^https?:$/.test(url.protocol)) {
-    const [found, problem] = [driverOfUrl(new InMemorySecret(address)), channelUrlProblem(new InMemorySecret(address))]
-    if (!found.ok || problem !== undefined) return failed(`That URL cannot be used: ${problem}.`)
+    const [found, problem] = [
+      findUrlDriver(new InMemorySecret(address)),
+      validateChannelUrl(new InMemorySecret(address)),
+    ]
+    if (!found.ok || problem !== undefined) return attemptFailure(`That URL cannot be used: ${problem}.`)
     const name = found.driver.type
     return { ok: true, name, entry: { type: 'url', url: session.secretFile(`${name}-url`, address) } }
   }
-  const guess = session.dialogue.has('channelType') ? undefined : guessChannelType(url)
+  const guessedType = session.dialogue.has('channelType') ? undefined : guessChannelType(url)
   const type =
-    guess ??
+    guessedType ??
     (await session.dialogue.select(
       'Which service is at this address?',
       [
@@ -130,7 +137,7 @@ async function describeChannel(session: Session, typed: string): Promise<Attempt
     return { ok: true, name: type, entry: { type, [type === 'webhook' ? 'url' : 'webhook']: secret } }
   }
   const [, base = '', topic] = /^(.*)\/([\w-]+)\/?$/.exec(url.pathname) ?? []
-  if (topic === undefined) return failed('The address must end with the topic, as in https://ntfy.sh/TOPIC.')
+  if (topic === undefined) return attemptFailure('The address must end with the topic, as in https://ntfy.sh/TOPIC.')
   const [username, password] = [url.username, url.password].map(
     (part) => new URLSearchParams(`_=${part.replaceAll('+', '%2B')}`).get('_') ?? '',
   )
@@ -152,32 +159,32 @@ export function guessChannelType({ hostname, pathname }: URL): 'discord' | 'slac
 
 export function guessHeartbeatType({ hostname, pathname }: URL): 'healthchecks' | 'uptime-kuma' | 'url' {
   if (pathname.includes('/api/push/')) return 'uptime-kuma'
-  return hostname === 'hc-ping.com' || (pathname.includes('/ping/') && UUID_AT_END.test(pathname))
+  return hostname === 'hc-ping.com' || (pathname.includes('/ping/') && TRAILING_UUID_PATTERN.test(pathname))
     ? 'healthchecks'
     : 'url'
 }
 
-async function addHeartbeat(session: Session): Promise<Attempt> {
+async function addHeartbeat(session: SetupSession): Promise<SetupResult> {
   const { dialogue } = session
   const message = 'Heartbeat ping URL (Enter to skip)'
   const address = (await dialogue.secret(message, { option: 'heartbeatFile', unattended: '' })).trim()
   if (address === '') return { ok: true }
   const url = URL.parse(address)
   if (url === null || !/^https?:$/.test(url.protocol))
-    return failed('That is not a valid URL. It should begin with https://.')
+    return attemptFailure('That is not a valid URL. It should begin with https://.')
   const type = guessHeartbeatType(url)
   const entry = { type, url: session.secretFile('heartbeat-url', address) }
   const name = addEntry(session, 'heartbeats', type === 'url' ? 'heartbeat' : type, entry)
   const { heartbeats, alerts } = session.configuration().alerting
   const sender = await lookUpDriver(REGISTRIES.heartbeats, type).create(
     name,
-    heartbeats.find((each) => each.name === name)?.settings,
+    heartbeats.find((heartbeat) => heartbeat.name === name)?.settings,
   )
   const report = { well: true, reasons: [], sender: alerts.sender ?? hostname() }
-  const sent = await sender.beat(report, AbortSignal.timeout(SEND_TIMEOUT_MS))
-  if (!sent.ok)
-    return failed(
-      `The heartbeat was not accepted: ${withoutStop(asClause(sent.sentence))}. Check the address.`,
+  const result = await sender.beat(report, AbortSignal.timeout(SEND_TIMEOUT_MS))
+  if (!result.ok)
+    return attemptFailure(
+      `The heartbeat was not accepted: ${stripTrailingPeriod(asClause(result.sentence))}. Check the address.`,
       'unavailable',
     )
   dialogue.say('good', 'The first heartbeat was accepted. Set the service to expect one every minute.')
@@ -185,13 +192,13 @@ async function addHeartbeat(session: Session): Promise<Attempt> {
 }
 
 /** Adds a named entry to a list, unless an identical entry exists from an earlier run. Returns the entry's name. */
-function addEntry({ draft }: Session, key: string, wanted: string, entry: Entry): string {
+function addEntry({ draft }: SetupSession, key: string, preferredName: string, entry: ConfigEntry): string {
   const entries = draft.entries([key])
-  const same = entries.find((each) =>
-    Object.entries(entry).every(([name, value]) => isDeepStrictEqual(each[name], value)),
+  const existing = entries.find((candidate) =>
+    Object.entries(entry).every(([name, value]) => isDeepStrictEqual(candidate[name], value)),
   )
-  if (same !== undefined) return String(same.name)
-  const name = freeName(wanted, (each) => entries.some((other) => other.name === each))
+  if (existing !== undefined) return String(existing.name)
+  const name = findUnusedName(preferredName, (candidate) => entries.some((other) => other.name === candidate))
   draft.append([key], { name, ...entry })
   return name
 }

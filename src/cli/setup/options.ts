@@ -1,7 +1,7 @@
 import type { DeviceOptions } from '../discover-device.ts'
 
-export const STEPS = ['proxmox', 'notifications', 'power', 'ups', 'updates', 'page'] as const
-export type Step = (typeof STEPS)[number]
+export const SETUP_STEPS = ['proxmox', 'notifications', 'power', 'ups', 'updates', 'page'] as const
+export type SetupStep = (typeof SETUP_STEPS)[number]
 
 /** The flags of `setup`. Each answers one question. */
 export type SetupOptions = DeviceOptions & {
@@ -58,13 +58,13 @@ export const OPTIONAL_STEPS = {
   power: ['device', 'outlet', 'devicePasswordFile'],
   ups: ['ups', 'upsName', 'upsUser', 'upsHosts', 'upsLast', 'upsAfter', 'upsWake'],
   updates: ['sshFor'],
-} as const satisfies Partial<Record<Step, readonly (keyof SetupOptions)[]>>
+} as const satisfies Partial<Record<SetupStep, readonly (keyof SetupOptions)[]>>
 
 /** The names of the options whose value has the given type. */
-export type OptionOf<Value> = {
+export type OptionsOfType<Value> = {
   [Key in keyof SetupOptions]-?: NonNullable<SetupOptions[Key]> extends Value ? Key : never
 }[keyof SetupOptions]
 
-export function flagOf(option: keyof SetupOptions): string {
+export function formatFlag(option: keyof SetupOptions): string {
   return `--${option.replaceAll(/[A-Z]/g, (letter) => `-${letter.toLowerCase()}`)}`
 }

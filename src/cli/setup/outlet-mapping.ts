@@ -17,26 +17,26 @@ export function proposeOutlets({ identity, setup }: FoundDevice, hosts: readonly
   // If there is one host and the device has one outlet, assume that this outlet powers the host. This does not apply to
   // a smart home hub, whose only switch could control anything.
   const isHub = setup.hubSchema !== undefined
-  const isObvious = !isHub && identity.outlets.length === 1 && hosts.length === 1 && hosts[0]?.outlet === undefined
+  const isSingleOutlet = !isHub && identity.outlets.length === 1 && hosts.length === 1 && hosts[0]?.outlet === undefined
   return identity.outlets.map((outlet) => ({
     ...outlet,
-    host: (isObvious ? hosts[0] : findHostForOutlet(outlet, hosts))?.name,
+    host: (isSingleOutlet ? hosts[0] : findHostForOutlet(outlet, hosts))?.name,
   }))
 }
 
 function findHostForOutlet({ outlet, alias }: HubSwitch, hosts: readonly HostToMap[]): HostToMap | undefined {
-  const isCalled = (host: HostToMap) =>
+  const matchesAlias = (host: HostToMap) =>
     host.outlet === undefined && host.name.toLowerCase() === alias?.trim().toLowerCase()
-  return hosts.find((host) => host.outlet === outlet) ?? hosts.find(isCalled)
+  return hosts.find((host) => host.outlet === outlet) ?? hosts.find(matchesAlias)
 }
 
 /**
  * Returns the power devices to write to the configuration. A smart home hub yields one device for each of its switches
  * that powers a host.
  */
-export function devicesFor(found: FoundDevice, outlets: readonly MappedOutlet[]): InitialDevice[] {
+export function buildDeviceEntries(found: FoundDevice, outlets: readonly MappedOutlet[]): InitialDevice[] {
   const { identity, setup, section } = found
-  const device = { driver: found.driver.driver, model: identity.model, numbering: setup.numbering }
+  const device = { driver: found.driver.driver, model: identity.model, outletNumberingHint: setup.outletNumberingHint }
   if (setup.hubSchema === undefined) return [{ ...device, name: setup.name, section, outlets }]
   return outlets
     .filter(({ host }) => host !== undefined)

@@ -1,145 +1,167 @@
-import { formatWatts } from '../../api/words/power.ts'
+import { formatWatts } from '../../api/text/power.ts'
 import { REGISTRIES } from '../../app/registry.ts'
-import { freeName } from '../../app/setup/draft.ts'
+import { findUnusedName } from '../../app/setup/draft.ts'
 import type { Configuration } from '../../config/configuration.ts'
 import type { InitialDevice, InitialOutlet } from '../../config/initial.ts'
+import { sanitizeLine } from '../../core/escape.ts'
+import { formatList } from '../../core/format.ts'
 import { isRecord } from '../../core/json.ts'
-import { list } from '../../core/phrase.ts'
-import { sanitizeLine } from '../../core/visible.ts'
-import { painter } from '../text/paint.ts'
-import { table } from '../text/table.ts'
-import { type Choice, SetupStopped } from './dialogue.ts'
-import { devicesFor, type FoundDevice, type HostToMap, type MappedOutlet, proposeOutlets } from './outlet-mapping.ts'
-import type { Session } from './session.ts'
+import { createPainter } from '../text/paint.ts'
+import { renderTable } from '../text/table.ts'
+import { type Choice, SetupAbortedError } from './dialogue.ts'
+import {
+  buildDeviceEntries,
+  type FoundDevice,
+  type HostToMap,
+  type MappedOutlet,
+  proposeOutlets,
+} from './outlet-mapping.ts'
+import type { SetupSession } from './session.ts'
 
 const NO_OUTLET = '(none)'
-const LEVELS = ['power', 'fallback'] as const
+const OUTLET_LEVELS = ['power', 'fallback'] as const
 
 /**
  * An outlet of the discovered device that is already assigned to a host. `ref` is the host's reference to the outlet.
  */
-type HeldOutlet = Required<HostToMap> & { readonly ref: { readonly device: string; readonly outlet: string } }
+type AssignedOutlet = Required<HostToMap> & { readonly ref: { readonly device: string; readonly outlet: string } }
 
 /**
  * Determines which outlet of a device powers which host, and records this in the draft. Returns the number of assigned
  * outlets.
  */
-export async function assignOutlets(session: Session, found: FoundDevice): Promise<number> {
+export async function assignOutlets(session: SetupSession, found: FoundDevice): Promise<number> {
   const { draft } = session
   const before = session.configuration()
-  const held = heldOutlets(before, found)
-  const outlets = await askForMapping(session, found, held)
-  const assigned = outlets.filter(({ host }) => host !== undefined).length
-  if (assigned + held.length === 0) return 0
-  const written = devicesFor(found, outlets).map((device) => ({ device, ...writeDevice(session, before, device) }))
-  for (const { device, name } of written) {
+  const existingAssignments = listAssignedOutlets(before, found)
+  const outlets = await askForMapping(session, found, existingAssignments)
+  const assignedCount = outlets.filter(({ host }) => host !== undefined).length
+  if (assignedCount + existingAssignments.length === 0) return 0
+  const writtenDevices = buildDeviceEntries(found, outlets).map((device) => ({
+    device,
+    ...writeDevice(session, before, device),
+  }))
+  for (const { device, name } of writtenDevices) {
     for (const { host, outlet } of device.outlets) if (host !== undefined) await addOutlet(session, host, name, outlet)
   }
-  for (const { name, outlet, ref } of held) {
-    if (outlets.some((each) => each.outlet === outlet && each.host === name)) continue
-    for (const level of LEVELS)
-      draft.removeFrom(['hosts', indexOfHost(session, name), level], (each) => isRef(each, ref))
+  for (const { name, outlet, ref } of existingAssignments) {
+    if (outlets.some((entry) => entry.outlet === outlet && entry.host === name)) continue
+    for (const level of OUTLET_LEVELS)
+      draft.removeFrom(['hosts', indexOfHost(session, name), level], (entry) => matchesOutletRef(entry, ref))
   }
-  for (const { device, name, index } of written) await protectOutlets(session, index, name, device)
-  return assigned + held.length
+  for (const { device, name, index } of writtenDevices) await protectOutlets(session, index, name, device)
+  return assignedCount + existingAssignments.length
 }
 
-const settingsOf = ({ section }: InitialDevice) =>
+const toDeviceSettings = ({ section }: InitialDevice) =>
   Object.fromEntries(section.flatMap(({ key, value }) => (value === undefined ? [] : [[key, value]])))
 
 /** Returns the position of a device in the configuration, or -1. */
 function indexOfDevice({ powerDevices }: Configuration, device: InitialDevice): number {
   const driver = REGISTRIES.drivers[device.driver]
-  const endpoint = driver?.endpoint(driver.schema.parse(settingsOf(device)))
-  return powerDevices.findIndex((each) => each.driver === device.driver && each.endpoint === endpoint)
+  const endpoint = driver?.endpoint(driver.schema.parse(toDeviceSettings(device)))
+  return powerDevices.findIndex((candidate) => candidate.driver === device.driver && candidate.endpoint === endpoint)
 }
 
-const indexOfHost = ({ draft }: Session, name: string) =>
+const indexOfHost = ({ draft }: SetupSession, name: string) =>
   draft.entries(['hosts']).findIndex((host) => String(host.name) === name)
 
-const isRef = (entry: unknown, { device, outlet }: HeldOutlet['ref']) =>
+const matchesOutletRef = (entry: unknown, { device, outlet }: AssignedOutlet['ref']) =>
   isRecord(entry) && entry.device === device && String(entry.outlet ?? '') === outlet
 
-function heldOutlets(configuration: Configuration, found: FoundDevice): HeldOutlet[] {
+function listAssignedOutlets(configuration: Configuration, found: FoundDevice): AssignedOutlet[] {
   return found.identity.outlets.flatMap((outlet) =>
-    devicesFor(found, [{ ...outlet, host: '' }]).flatMap((device) => {
+    buildDeviceEntries(found, [{ ...outlet, host: '' }]).flatMap((device) => {
       const name = configuration.powerDevices[indexOfDevice(configuration, device)]?.name
       if (name === undefined) return []
       const ref = { device: name, outlet: device.outlets[0]?.outlet ?? '' }
-      const hosts = configuration.hosts.filter(({ levels }) => levels.flat().some((each) => isRef(each, ref)))
+      const hosts = configuration.hosts.filter(({ levels }) =>
+        levels.flat().some((entry) => matchesOutletRef(entry, ref)),
+      )
       return hosts.map((host) => ({ name: host.name, outlet: outlet.outlet, ref }))
     }),
   )
 }
 
-function outletChoice({ outlet, alias, watts, state }: InitialOutlet): Choice {
+function toOutletChoice({ outlet, alias, watts, state }: InitialOutlet): Choice {
   const label = [outlet === '' ? 'This device' : `Outlet ${outlet}`, alias?.trim()].filter(Boolean).join(': ')
   return { value: outlet, label, hint: formatWatts(watts) || state }
 }
 
 /** Returns the complete outlet mapping of the device. Configured assignments take precedence over outlet names. */
 async function askForMapping(
-  session: Session,
+  session: SetupSession,
   found: FoundDevice,
-  held: readonly HeldOutlet[],
+  existingAssignments: readonly AssignedOutlet[],
 ): Promise<readonly MappedOutlet[]> {
   const { dialogue, options } = session
   const names = session.draft.entries(['hosts']).map(({ name }) => String(name))
-  const given = outletsFromOption(session, found, names)
-  const kept = held.filter(({ name }) => !given?.some((each) => each.name === name))
-  const others = names.filter((name) => !held.some((each) => each.name === name)).map((name) => ({ name }))
-  const proposed = proposeOutlets(found, given === undefined ? [...held, ...others] : [...given, ...kept])
-  showOutlets(session, found, proposed)
-  const hasProposal = proposed.some(({ host }) => host !== undefined)
-  if (given !== undefined || (hasProposal && options.yes === true)) return proposed
-  if (!dialogue.canAsk) {
-    throw new SetupStopped(
+  const flagAssignments = parseOutletOption(session, found, names)
+  const retainedAssignments = existingAssignments.filter(
+    ({ name }) => !flagAssignments?.some((assignment) => assignment.name === name),
+  )
+  const unassignedHosts = names
+    .filter((name) => !existingAssignments.some((assignment) => assignment.name === name))
+    .map((name) => ({ name }))
+  const proposal = proposeOutlets(
+    found,
+    flagAssignments === undefined
+      ? [...existingAssignments, ...unassignedHosts]
+      : [...flagAssignments, ...retainedAssignments],
+  )
+  showOutlets(session, found, proposal)
+  const hasProposal = proposal.some(({ host }) => host !== undefined)
+  if (flagAssignments !== undefined || (hasProposal && options.yes === true)) return proposal
+  if (!dialogue.canPrompt) {
+    throw new SetupAbortedError(
       'usage',
       'Cannot ask which outlet powers which host without a terminal. Specify them with --outlet HOST=OUTLET.',
     )
   }
-  if (hasProposal && (await dialogue.confirm('Is each host plugged into the outlet shown?', true))) return proposed
+  if (hasProposal && (await dialogue.confirm('Is each host plugged into the outlet shown?', true))) return proposal
   const hostsByOutlet = new Map<string, string>()
   for (const name of names) {
-    const free = proposed.filter(({ outlet }) => !hostsByOutlet.has(outlet))
-    if (free.length === 0) break
-    const own = free.filter(({ host }) => host === name).map(({ outlet }) => outlet)
-    const chosen =
-      own.length > 1
-        ? await dialogue.multiselect(`Which outlets power ${name}?`, free.map(outletChoice), { initial: own })
+    const freeOutlets = proposal.filter(({ outlet }) => !hostsByOutlet.has(outlet))
+    if (freeOutlets.length === 0) break
+    const proposedIds = freeOutlets.filter(({ host }) => host === name).map(({ outlet }) => outlet)
+    const selectedIds =
+      proposedIds.length > 1
+        ? await dialogue.multiselect(`Which outlets power ${name}?`, freeOutlets.map(toOutletChoice), {
+            initial: proposedIds,
+          })
         : [
             await dialogue.select(
               `Which outlet powers ${name}?`,
-              [...free.map(outletChoice), { value: NO_OUTLET, label: 'None of these' }],
+              [...freeOutlets.map(toOutletChoice), { value: NO_OUTLET, label: 'None of these' }],
               {
-                initial: own[0] ?? NO_OUTLET,
+                initial: proposedIds[0] ?? NO_OUTLET,
               },
             ),
           ]
-    for (const outlet of chosen) hostsByOutlet.set(outlet, name)
+    for (const outlet of selectedIds) hostsByOutlet.set(outlet, name)
   }
-  return proposed.map((outlet) => ({ ...outlet, host: hostsByOutlet.get(outlet.outlet) }))
+  return proposal.map((outlet) => ({ ...outlet, host: hostsByOutlet.get(outlet.outlet) }))
 }
 
-function outletsFromOption({ dialogue }: Session, { identity }: FoundDevice, hosts: readonly string[]) {
+function parseOutletOption({ dialogue }: SetupSession, { identity }: FoundDevice, hosts: readonly string[]) {
   const ids = identity.outlets.map(({ outlet }) => outlet)
-  const given = dialogue.take('outlet')?.map((pair) => {
+  const flagAssignments = dialogue.take('outlet')?.map((pair) => {
     const [name = '', ...rest] = pair.split('=')
     return { name, outlet: rest.join('=') }
   })
-  for (const { name, outlet } of given ?? []) {
-    const isShared = given?.some((other) => other.outlet === outlet && other.name !== name)
+  for (const { name, outlet } of flagAssignments ?? []) {
+    const isShared = flagAssignments?.some((other) => other.outlet === outlet && other.name !== name)
     if (hosts.includes(name) && ids.includes(outlet) && !isShared) continue
     const expected = `HOST is one of ${hosts.join(', ')} and OUTLET is one of ${ids.join(', ')}`
-    throw new SetupStopped(
+    throw new SetupAbortedError(
       'usage',
       `--outlet ${name}=${outlet}: expected HOST=OUTLET, where ${expected}. Hosts cannot share an outlet.`,
     )
   }
-  return given
+  return flagAssignments
 }
 
-function showOutlets({ dialogue }: Session, { setup }: FoundDevice, outlets: readonly MappedOutlet[]): void {
+function showOutlets({ dialogue }: SetupSession, { setup }: FoundDevice, outlets: readonly MappedOutlet[]): void {
   const columns = ['OUTLET', 'LABEL', 'NAME', 'STATE', 'POWER', 'HOST'].map((title) => ({
     title,
     right: title === 'POWER',
@@ -147,76 +169,91 @@ function showOutlets({ dialogue }: Session, { setup }: FoundDevice, outlets: rea
   const rows = outlets.map(({ outlet, alias = '', state, watts, host = '' }) =>
     [outlet, setup.label?.(outlet) ?? '', alias, state, formatWatts(watts), host].map(sanitizeLine),
   )
-  dialogue.say('plain', table(columns, rows, painter(false)).join('\n'))
+  dialogue.say('plain', renderTable(columns, rows, createPainter(false)).join('\n'))
 }
 
 /**
  * Converts an outlet ID for the configuration. A numeric ID becomes a number, and the empty ID of a device with a
  * single switch is omitted.
  */
-const outletValue = (outlet: string) => (/^(?:0|[1-9]\d{0,4})$/.test(outlet) ? Number(outlet) : outlet || undefined)
+const toOutletConfigValue = (outlet: string) =>
+  /^(?:0|[1-9]\d{0,4})$/.test(outlet) ? Number(outlet) : outlet || undefined
 
 /** Adds a device, or updates the settings of a configured one. */
 function writeDevice(
-  { draft }: Session,
+  { draft }: SetupSession,
   before: Configuration,
   device: InitialDevice,
 ): { name: string; index: number } {
   const index = indexOfDevice(before, device)
-  const known = before.powerDevices[index]?.name
-  if (known !== undefined) {
-    for (const [key, value] of Object.entries(settingsOf(device))) draft.set(['powerDevices', index, key], value)
-    return { name: known, index }
+  const existingName = before.powerDevices[index]?.name
+  if (existingName !== undefined) {
+    for (const [key, value] of Object.entries(toDeviceSettings(device))) draft.set(['powerDevices', index, key], value)
+    return { name: existingName, index }
   }
   const devices = draft.entries(['powerDevices'])
-  const name = freeName(device.name, (each) => devices.some((other) => other.name === each))
-  draft.append(['powerDevices'], { name, driver: device.driver, ...settingsOf(device) })
+  const name = findUnusedName(device.name, (candidate) => devices.some((other) => other.name === candidate))
+  draft.append(['powerDevices'], { name, driver: device.driver, ...toDeviceSettings(device) })
   return { name, index: devices.length }
 }
 
-const ROLES = [
+const OUTLET_ROLE_CHOICES = [
   { value: 'supply', label: 'It feeds a second power supply', hint: 'both are switched together' },
   { value: 'fallback', label: 'It is the fallback', hint: 'used if the existing device cannot be switched' },
   { value: 'replace', label: 'It replaces the existing device' },
 ] as const
 
-async function addOutlet(session: Session, host: string, device: string, outlet: string): Promise<void> {
+async function addOutlet(session: SetupSession, host: string, device: string, outlet: string): Promise<void> {
   const { draft, dialogue, options } = session
-  const pathOf = (level: string) => ['hosts', indexOfHost(session, host), level]
-  if (LEVELS.some((level) => draft.entries(pathOf(level)).some((each) => isRef(each, { device, outlet })))) return
-  const ref = { device, outlet: outletValue(outlet) }
-  const first = draft.entries(pathOf('power')).map((each) => String(each.device))
-  const present = LEVELS.find((level) => draft.entries(pathOf(level)).some((each) => each.device === device))
-  if (present !== undefined) return draft.append(pathOf(present), ref)
-  const question = `${host} already has ${list([...new Set(first)])}. What is ${device} for?`
-  const scripted = ROLES.find(({ value }) => value === options.outletRole)?.value
+  const levelPath = (level: string) => ['hosts', indexOfHost(session, host), level]
+  if (
+    OUTLET_LEVELS.some((level) =>
+      draft.entries(levelPath(level)).some((entry) => matchesOutletRef(entry, { device, outlet })),
+    )
+  )
+    return
+  const ref = { device, outlet: toOutletConfigValue(outlet) }
+  const primaryDevices = draft.entries(levelPath('power')).map((entry) => String(entry.device))
+  const existingLevel = OUTLET_LEVELS.find((level) =>
+    draft.entries(levelPath(level)).some((entry) => entry.device === device),
+  )
+  if (existingLevel !== undefined) return draft.append(levelPath(existingLevel), ref)
+  const question = `${host} already has ${formatList([...new Set(primaryDevices)])}. What is ${device} for?`
+  const flagRole = OUTLET_ROLE_CHOICES.find(({ value }) => value === options.outletRole)?.value
   const role =
-    first.length === 0 ? 'replace' : (scripted ?? (await dialogue.select(question, ROLES, { option: 'outletRole' })))
-  const path = pathOf(role === 'fallback' ? 'fallback' : 'power')
+    primaryDevices.length === 0
+      ? 'replace'
+      : (flagRole ?? (await dialogue.select(question, OUTLET_ROLE_CHOICES, { option: 'outletRole' })))
+  const path = levelPath(role === 'fallback' ? 'fallback' : 'power')
   draft.set(path, role === 'replace' ? [ref] : [...draft.entries(path), ref])
 }
 
 /** Asks which of the remaining outlets must never be switched. It never removes a protection. */
-async function protectOutlets(session: Session, index: number, name: string, device: InitialDevice): Promise<void> {
+async function protectOutlets(
+  session: SetupSession,
+  index: number,
+  name: string,
+  device: InitialDevice,
+): Promise<void> {
   const { draft, dialogue } = session
   const path = ['powerDevices', index, 'outlets']
-  const entryOf = (outlet: string) => draft.entries(path).findIndex((entry) => String(entry.outlet) === outlet)
-  const isProtected = (outlet: string) => draft.get([...path, entryOf(outlet), 'protected']) === true
-  const spare = device.outlets.filter(({ outlet, host }) => outlet !== '' && host === undefined)
-  const offered = spare.filter(({ outlet }) => dialogue.has('protect') || !isProtected(outlet))
-  if (offered.length === 0) return
-  const inUse = offered
+  const findEntryIndex = (outlet: string) => draft.entries(path).findIndex((entry) => String(entry.outlet) === outlet)
+  const isProtected = (outlet: string) => draft.get([...path, findEntryIndex(outlet), 'protected']) === true
+  const unassignedOutlets = device.outlets.filter(({ outlet, host }) => outlet !== '' && host === undefined)
+  const candidates = unassignedOutlets.filter(({ outlet }) => dialogue.has('protect') || !isProtected(outlet))
+  if (candidates.length === 0) return
+  const inUse = candidates
     .filter(({ watts, state }) => (watts === undefined ? state !== 'off' : watts > 0))
     .map(({ outlet }) => outlet)
   const message = `Which other outlets of ${name} must never be switched, for example because they power a NAS?`
-  const chosen = await dialogue.multiselect(message, offered.map(outletChoice), {
+  const selectedIds = await dialogue.multiselect(message, candidates.map(toOutletChoice), {
     option: 'protect',
     initial: inUse,
     unattended: inUse,
   })
-  for (const { outlet, alias } of offered.filter((each) => chosen.includes(each.outlet))) {
+  for (const { outlet, alias } of candidates.filter((candidate) => selectedIds.includes(candidate.outlet))) {
     const label = sanitizeLine(alias?.trim() ?? '').slice(0, 64) || undefined
-    if (entryOf(outlet) < 0) draft.append(path, { outlet: outletValue(outlet), label, protected: true })
-    else draft.set([...path, entryOf(outlet), 'protected'], true)
+    if (findEntryIndex(outlet) < 0) draft.append(path, { outlet: toOutletConfigValue(outlet), label, protected: true })
+    else draft.set([...path, findEntryIndex(outlet), 'protected'], true)
   }
 }

@@ -1,41 +1,41 @@
 import { isDeepStrictEqual } from 'node:util'
-import { type ConfiguredCluster, configuredClusters } from '../../app/proxmox/configured.ts'
+import { type ConfiguredCluster, configuredClusters } from '../../app/proxmox/configured-clusters.ts'
 import type { TrustedEndpoint } from '../../app/setup/certificates.ts'
-import { type AdminSession, callerOf, surveyCluster } from '../../app/setup/cluster-survey.ts'
+import { type AdminSession, createApiCaller, discoverCluster } from '../../app/setup/cluster-discovery.ts'
 import {
   type AccessPlan,
   planAccess,
   readAccessState,
   readMissingPrivileges,
-  sendAll,
+  sendAllRequests,
 } from '../../app/setup/proxmox-access.ts'
 import type { Configuration } from '../../config/configuration.ts'
 import type { ProxmoxFeature } from '../../core/audit/access/features.ts'
-import { roleCommands, rolesFor } from '../../core/audit/access/role-commands.ts'
-import { list } from '../../core/phrase.ts'
-import { SetupStopped } from './dialogue.ts'
+import { buildRoleCommands, buildRoles } from '../../core/audit/access/role-commands.ts'
+import { formatList } from '../../core/format.ts'
+import { SetupAbortedError } from './dialogue.ts'
 import { DEFAULT_ADMINISTRATOR, logIn } from './proxmox-login.ts'
-import { type Attempt, failed, type Session } from './session.ts'
+import { attemptFailure, type SetupResult, type SetupSession } from './session.ts'
 
 /** Grants the roles that the features need. It never revokes anything without asking. */
 export async function grantAsAdministrator(
-  { dialogue, options }: Session,
+  { dialogue, options }: SetupSession,
   admin: AdminSession,
   id: string,
   features: readonly ProxmoxFeature[],
   major: number,
-): Promise<Attempt<{ plan: AccessPlan }>> {
-  const read = await readAccessState(admin.call)
-  if (!read.ok) return read
-  const plan = planAccess(read.state, id, rolesFor({ features, major }))
-  if (plan.overridden.length > 0 && options.revokePrivileges !== true) {
-    const loss = `The watchdog’s roles would replace ${list(plan.overridden)} for ${id} or its user.`
-    if (!(await dialogue.confirm(`${loss} Continue?`, false, { option: 'revokePrivileges' }))) {
-      return failed(`No privileges were changed. Give the watchdog a dedicated user with --token-id.`, 'no')
+): Promise<SetupResult<{ plan: AccessPlan }>> {
+  const result = await readAccessState(admin.call)
+  if (!result.ok) return result
+  const plan = planAccess(result.state, id, buildRoles({ features, major }))
+  if (plan.overriddenRoles.length > 0 && options.revokePrivileges !== true) {
+    const warning = `The watchdog’s roles would replace ${formatList(plan.overriddenRoles)} for ${id} or its user.`
+    if (!(await dialogue.confirm(`${warning} Continue?`, false, { option: 'revokePrivileges' }))) {
+      return attemptFailure(`No privileges were changed. Give the watchdog a dedicated user with --token-id.`, 'no')
     }
   }
-  const sent = await sendAll(admin.call, plan.grants)
-  return sent.ok ? { ok: true, plan } : sent
+  const sendResult = await sendAllRequests(admin.call, plan.grants)
+  return sendResult.ok ? { ok: true, plan } : sendResult
 }
 
 /**
@@ -43,20 +43,23 @@ export async function grantAsAdministrator(
  * has agreed to. The caller must not run them until the new configuration is in effect, because the old configuration
  * may still need the privileges.
  */
-export async function settlePrivileges(session: Session, before: Configuration): Promise<(() => Promise<void>)[]> {
+export async function reconcilePrivileges(
+  session: SetupSession,
+  before: Configuration,
+): Promise<(() => Promise<void>)[]> {
   const revocations: (() => Promise<void>)[] = []
   for (const cluster of configuredClusters(session.configuration())) {
     const name = cluster.settings.cluster
-    const earlier = configuredClusters(before).find(({ settings }) => settings.cluster === name)
-    if (!session.visitedClusters.has(name) && isDeepStrictEqual(earlier?.features, cluster.features)) continue
-    const revoke = await settleCluster(session, cluster)
+    const previous = configuredClusters(before).find(({ settings }) => settings.cluster === name)
+    if (!session.visitedClusters.has(name) && isDeepStrictEqual(previous?.features, cluster.features)) continue
+    const revoke = await reconcileClusterPrivileges(session, cluster)
     if (revoke !== undefined) revocations.push(revoke)
   }
   return revocations
 }
 
 /** The token or user of a cluster, with what is needed to check and change its privileges. */
-type Holder = {
+type Principal = {
   readonly cluster: string
   readonly id: string
   readonly features: readonly ProxmoxFeature[]
@@ -66,11 +69,14 @@ type Holder = {
   readonly missing: () => Promise<readonly string[]>
 }
 
-async function settleCluster(session: Session, cluster: ConfiguredCluster): Promise<(() => Promise<void>) | undefined> {
+async function reconcileClusterPrivileges(
+  session: SetupSession,
+  cluster: ConfiguredCluster,
+): Promise<(() => Promise<void>) | undefined> {
   const { dialogue, options } = session
   const { settings, features } = cluster
   const id = settings.auth.kind === 'token' ? settings.auth.id : settings.auth.username
-  const node = await firstAnsweringNode(session, cluster)
+  const node = await findReachableNode(session, cluster)
   if (node === undefined) {
     const remedy = `Run \`${session.command('setup proxmox')}\` when it is back.`
     dialogue.say(
@@ -80,25 +86,31 @@ async function settleCluster(session: Session, cluster: ConfiguredCluster): Prom
     return undefined
   }
   const missing = async () => {
-    const read = await readMissingPrivileges(callerOf(node.endpoint, settings.auth), features, node.major)
-    if (!read.ok) throw new SetupStopped('unavailable', read.sentence)
-    return read.missing
+    const result = await readMissingPrivileges(createApiCaller(node.endpoint, settings.auth), features, node.major)
+    if (!result.ok) throw new SetupAbortedError('unavailable', result.sentence)
+    return result.missing
   }
   const { plan } = await session.attempt(() =>
-    grant(session, { ...node, cluster: settings.cluster, id, features, missing }),
+    grantMissingPrivileges(session, { ...node, cluster: settings.cluster, id, features, missing }),
   )
-  const admin = session.administrators.get(settings.cluster)
-  if (admin === undefined || plan === undefined || plan.surplus.length === 0) return undefined
-  const surplus = `This watchdog does not need ${list(plan.surplus)}, but another watchdog that uses the same roles might.`
+  const admin = session.adminSessions.get(settings.cluster)
+  if (admin === undefined || plan === undefined || plan.unneededPrivileges.length === 0) return undefined
+  const surplusNotice = `This watchdog does not need ${formatList(plan.unneededPrivileges)}, but another watchdog that uses the same roles might.`
   if (
-    !(options.revokePrivileges ?? (await dialogue.confirm(`${surplus} Revoke them?`, false, { unattended: false })))
+    !(
+      options.revokePrivileges ??
+      (await dialogue.confirm(`${surplusNotice} Revoke them?`, false, { unattended: false }))
+    )
   ) {
-    if (!dialogue.canAsk) dialogue.say('warning', `${surplus} To revoke them, pass --revoke-privileges.`)
+    if (!dialogue.canPrompt) dialogue.say('warning', `${surplusNotice} To revoke them, pass --revoke-privileges.`)
     return undefined
   }
   return async () => {
-    const sent = await sendAll(admin.call, plan.revocations)
-    dialogue.say(sent.ok ? 'good' : 'warning', sent.ok ? `Revoked ${list(plan.surplus)}.` : sent.sentence)
+    const sendResult = await sendAllRequests(admin.call, plan.revocations)
+    dialogue.say(
+      sendResult.ok ? 'good' : 'warning',
+      sendResult.ok ? `Revoked ${formatList(plan.unneededPrivileges)}.` : sendResult.sentence,
+    )
   }
 }
 
@@ -106,86 +118,89 @@ async function settleCluster(session: Session, cluster: ConfiguredCluster): Prom
  * Makes one attempt to grant the missing privileges. The result includes a plan only if the roles were read with an
  * administrator's login.
  */
-async function grant(session: Session, holder: Holder): Promise<Attempt<{ plan?: AccessPlan }>> {
-  const { dialogue, options, administrators } = session
-  const { cluster, id, features, major } = holder
-  const missing = await holder.missing()
-  let admin = administrators.get(cluster)
+async function grantMissingPrivileges(
+  session: SetupSession,
+  principal: Principal,
+): Promise<SetupResult<{ plan?: AccessPlan }>> {
+  const { dialogue, options, adminSessions } = session
+  const { cluster, id, features, major } = principal
+  const missing = await principal.missing()
+  let admin = adminSessions.get(cluster)
   if (admin === undefined) {
     if (missing.length === 0 && options.revokePrivileges !== true) return { ok: true }
-    const lack = `${id} still needs ${list(missing)}.`
-    const way = missing.length === 0 ? 'login' : await chooseWayToGrant(session, lack)
-    if (way === 'later') return postponeGrant(session, holder, lack)
-    if (way === 'commands') return grantByHand(session, holder)
+    const missingNotice = `${id} still needs ${formatList(missing)}.`
+    const method = missing.length === 0 ? 'login' : await chooseGrantMethod(session, missingNotice)
+    if (method === 'later') return postponeGrant(session, principal, missingNotice)
+    if (method === 'commands') return grantManually(session, principal)
     const question = { option: 'admin', initial: DEFAULT_ADMINISTRATOR, unattended: DEFAULT_ADMINISTRATOR } as const
-    const login = await logIn(session, holder.endpoint, await dialogue.text('Administrator', question))
+    const login = await logIn(session, principal.endpoint, await dialogue.text('Administrator', question))
     if (!login.ok) return login
     admin = login.admin
   }
   // A token that the user configured differently is left unchanged as long as its privileges are sufficient.
-  if (missing.length === 0 && !(await usesOwnRoles(admin, id, features, major))) return { ok: true }
-  const granted = await grantAsAdministrator(session, admin, id, features, major)
-  if (!granted.ok) {
-    administrators.delete(cluster)
-    return granted
+  if (missing.length === 0 && !(await hasWatchdogRoles(admin, id, features, major))) return { ok: true }
+  const grantResult = await grantAsAdministrator(session, admin, id, features, major)
+  if (!grantResult.ok) {
+    adminSessions.delete(cluster)
+    return grantResult
   }
-  administrators.set(cluster, admin)
-  const still = await holder.missing()
-  if (still.length > 0) {
+  adminSessions.set(cluster, admin)
+  const stillMissing = await principal.missing()
+  if (stillMissing.length > 0) {
     dialogue.say(
       'warning',
-      `${id} still lacks ${list(still)}. Look for an entry that overrides its roles under Datacenter > Permissions.`,
+      `${id} still lacks ${formatList(stillMissing)}. Look for an entry that overrides its roles under Datacenter > Permissions.`,
     )
-  } else if (missing.length > 0) dialogue.say('good', `Granted ${list(missing)} to ${id}.`)
-  return granted
+  } else if (missing.length > 0) dialogue.say('good', `Granted ${formatList(missing)} to ${id}.`)
+  return grantResult
 }
 
-function postponeGrant(session: Session, { id, major }: Holder, lack: string): Attempt {
+function postponeGrant(session: SetupSession, { id, major }: Principal, missingNotice: string): SetupResult {
   const [user, token] = id.split('!')
   if (session.options.grantLater === true) {
-    session.dialogue.say('plain', `${lack} The features that need them will work once they are granted.`)
+    session.dialogue.say('plain', `${missingNotice} The features that need them will work once they are granted.`)
     return { ok: true }
   }
-  session.dialogue.say('warning', `${lack} The features that need them will not work until you grant them.`)
-  const role = `proxmox role --user ${user} ${token === undefined ? '--no-token' : `--token ${token}`} --pve ${major}`
-  session.nextCommands.set(role, 'prints the commands that grant the missing privileges')
+  session.dialogue.say('warning', `${missingNotice} The features that need them will not work until you grant them.`)
+  const roleCommand = `proxmox role --user ${user} ${token === undefined ? '--no-token' : `--token ${token}`} --pve ${major}`
+  session.nextCommands.set(roleCommand, 'prints the commands that grant the missing privileges')
   return { ok: true }
 }
 
-async function grantByHand({ dialogue }: Session, holder: Holder): Promise<Attempt> {
+async function grantManually({ dialogue }: SetupSession, principal: Principal): Promise<SetupResult> {
   dialogue.say('plain', 'Run these commands as root on a node:')
-  dialogue.say('copy', commandsThatOnlyAdd(holder.id, holder.features, holder.major))
+  dialogue.say('copy', buildAdditiveRoleCommands(principal.id, principal.features, principal.major))
   await dialogue.text('Press Enter when you have run them')
-  return (await holder.missing()).length === 0 ? { ok: true } : failed('Some privileges are still missing.')
+  return (await principal.missing()).length === 0 ? { ok: true } : attemptFailure('Some privileges are still missing.')
 }
 
 /**
  * Returns the commands of `proxmox role`, changed so that an existing role keeps its privileges. The comments and the
  * listing at the end are left out, because they would push the secret of a new token off the screen.
  */
-export function commandsThatOnlyAdd(id: string, features: readonly ProxmoxFeature[], major: number): string {
+export function buildAdditiveRoleCommands(id: string, features: readonly ProxmoxFeature[], major: number): string {
   const [user = '', token] = id.split('!')
-  return roleCommands({ features, user, token, major })
+  return buildRoleCommands({ features, user, token, major })
     .filter((line) => /^\s*pveum/.test(line) && !/^pveum user (?:token )?permissions/.test(line))
     .map((line) => (line.includes('pveum role modify') ? `${line} --append 1` : line))
     .join('\n')
 }
 
-async function usesOwnRoles(admin: AdminSession, id: string, features: readonly ProxmoxFeature[], major: number) {
-  const read = await readAccessState(admin.call)
-  return read.ok && planAccess(read.state, id, rolesFor({ features, major })).grants.length === 0
+async function hasWatchdogRoles(admin: AdminSession, id: string, features: readonly ProxmoxFeature[], major: number) {
+  const result = await readAccessState(admin.call)
+  return result.ok && planAccess(result.state, id, buildRoles({ features, major })).grants.length === 0
 }
 
-async function chooseWayToGrant({ dialogue, options }: Session, lack: string) {
+async function chooseGrantMethod({ dialogue, options }: SetupSession, missingNotice: string) {
   if (dialogue.has('passwordFile')) return 'login'
   if (options.grantLater === true) return 'later'
-  if (!dialogue.canAsk) {
-    throw new SetupStopped(
+  if (!dialogue.canPrompt) {
+    throw new SetupAbortedError(
       'usage',
-      `${lack} Pass an administrator’s password with --password-file, or pass --grant-later.`,
+      `${missingNotice} Pass an administrator’s password with --password-file, or pass --grant-later.`,
     )
   }
-  dialogue.say('plain', lack)
+  dialogue.say('plain', missingNotice)
   return dialogue.select('A token cannot grant itself privileges. How do you want to grant them?', [
     { value: 'login', label: 'Log in once as an administrator' },
     { value: 'commands', label: 'Show the commands to run on a node' },
@@ -193,13 +208,13 @@ async function chooseWayToGrant({ dialogue, options }: Session, lack: string) {
   ])
 }
 
-async function firstAnsweringNode(session: Session, { settings }: ConfiguredCluster) {
+async function findReachableNode(session: SetupSession, { settings }: ConfiguredCluster) {
   for (const { url, tls = settings.tls } of settings.endpoints) {
     const endpoint = { url, tls }
-    const call = callerOf(endpoint, settings.auth)
+    const call = createApiCaller(endpoint, settings.auth)
     if (!(await call({ method: 'GET', path: '/version' })).ok) continue
-    const read = await surveyCluster(session.administrators.get(settings.cluster)?.call ?? call)
-    if (read.ok) return { endpoint, major: read.survey.major }
+    const result = await discoverCluster(session.adminSessions.get(settings.cluster)?.call ?? call)
+    if (result.ok) return { endpoint, major: result.survey.major }
   }
   return undefined
 }

@@ -1,14 +1,14 @@
 import type { X509Certificate } from 'node:crypto'
 import {
   fetchCertificate,
+  formatProxmoxUrl,
   isSameFingerprint,
   parseAddress,
   type TrustedEndpoint,
-  urlOf,
 } from '../../app/setup/certificates.ts'
-import { AdminSession, type TypedFactor } from '../../app/setup/cluster-survey.ts'
-import { SetupStopped, StepSkipped } from './dialogue.ts'
-import { type Attempt, failed, type Session } from './session.ts'
+import { AdminSession, type SecondFactorMethod } from '../../app/setup/cluster-discovery.ts'
+import { SetupAbortedError, StepSkippedError } from './dialogue.ts'
+import { attemptFailure, type SetupResult, type SetupSession } from './session.ts'
 
 export const DEFAULT_ADMINISTRATOR = 'root@pam'
 
@@ -18,21 +18,22 @@ export type ConfirmedNode = { readonly endpoint: TrustedEndpoint; readonly finge
  * Asks for the address of a node and establishes trust in its certificate. The returned endpoint accepts only that
  * certificate. Credentials must only be sent through this endpoint.
  */
-export async function confirmNode(session: Session): Promise<Attempt<ConfirmedNode>> {
-  const typed = await session.dialogue.text('Address of one Proxmox node (Enter skips this step)', {
+export async function confirmNode(session: SetupSession): Promise<SetupResult<ConfirmedNode>> {
+  const input = await session.dialogue.text('Address of one Proxmox node (Enter skips this step)', {
     option: 'address',
   })
-  if (typed === '') throw new StepSkipped()
-  const address = parseAddress(typed)
-  if (address === undefined) return failed('That is not a valid address. Examples: 192.168.1.105 or pve1.example.org.')
-  return confirmCertificate(session, urlOf(address))
+  if (input === '') throw new StepSkippedError()
+  const address = parseAddress(input)
+  if (address === undefined)
+    return attemptFailure('That is not a valid address. Examples: 192.168.1.105 or pve1.example.org.')
+  return confirmCertificate(session, formatProxmoxUrl(address))
 }
 
-async function confirmCertificate({ dialogue }: Session, url: string): Promise<Attempt<ConfirmedNode>> {
+async function confirmCertificate({ dialogue }: SetupSession, url: string): Promise<SetupResult<ConfirmedNode>> {
   const found = await fetchCertificate(url)
   if (!found.ok) {
     const remedy = 'Check the address, and make sure that this machine can reach the Proxmox web interface.'
-    return failed(`${found.sentence} ${remedy}`, 'unavailable')
+    return attemptFailure(`${found.sentence} ${remedy}`, 'unavailable')
   }
   const fingerprint = found.certificate.fingerprint256
   const confirmed = { ok: true, endpoint: { url, tls: { fingerprint } }, fingerprint } as const
@@ -40,26 +41,26 @@ async function confirmCertificate({ dialogue }: Session, url: string): Promise<A
   if (expected !== undefined) {
     if (isSameFingerprint(expected, fingerprint)) return confirmed
     const sentence = `The certificate of ${url} does not match --fingerprint, so nothing was sent to the node. The actual fingerprint is ${fingerprint}.`
-    throw new SetupStopped('noPermission', sentence)
+    throw new SetupAbortedError('noPermission', sentence)
   }
   if (found.isTrusted) {
     dialogue.say('good', `The certificate of ${url} is signed by a public CA.`)
     return confirmed
   }
-  if (!dialogue.canAsk) {
+  if (!dialogue.canPrompt) {
     const sentence = `The certificate of ${url} is not trusted yet, so nothing was sent to the node. Compare the fingerprint with the one in Proxmox, and pass it with --fingerprint ${fingerprint}`
-    throw new SetupStopped('usage', sentence)
+    throw new SetupAbortedError('usage', sentence)
   }
   dialogue.say('plain', describeCertificate(found.certificate))
   if (await dialogue.confirm('Is this your node’s certificate?', false)) return confirmed
-  return failed('Nothing was sent to that address.', 'noPermission')
+  return attemptFailure('Nothing was sent to that address.', 'noPermission')
 }
 
 function describeCertificate({ subject, issuer, validToDate, fingerprint256 }: X509Certificate): string {
-  const nameIn = (text = '') => /^CN=(.*)$/m.exec(text)?.[1] ?? text.replaceAll('\n', ', ')
+  const commonName = (text = '') => /^CN=(.*)$/m.exec(text)?.[1] ?? text.replaceAll('\n', ', ')
   return [
-    `Issued to    ${nameIn(subject)}`,
-    `Issued by    ${nameIn(issuer)}`,
+    `Issued to    ${commonName(subject)}`,
+    `Issued by    ${commonName(issuer)}`,
     `Valid until  ${validToDate.toISOString().slice(0, 10)}`,
     `Fingerprint  ${fingerprint256.slice(0, 48)}`,
     `             ${fingerprint256.slice(48)}`,
@@ -69,48 +70,49 @@ function describeCertificate({ subject, issuer, validToDate, fingerprint256 }: X
 
 /** Logs in as an administrator. The password is used only for this request and is never stored. */
 export async function logIn(
-  session: Session,
+  session: SetupSession,
   { url, tls }: TrustedEndpoint,
   name: string,
-  typed?: string,
-): Promise<Attempt<{ admin: AdminSession }>> {
+  knownPassword?: string,
+): Promise<SetupResult<{ admin: AdminSession }>> {
   const { dialogue } = session
   // A user may accept `verify: false` for the token, but an administrator's password is far more sensitive.
   if (tls !== undefined && 'verify' in tls) {
     const node = await confirmCertificate(session, url)
-    return node.ok ? logIn(session, node.endpoint, name, typed) : node
+    return node.ok ? logIn(session, node.endpoint, name, knownPassword) : node
   }
   const admin = new AdminSession(url, tls, name.includes('@') ? name : `${name}@pam`)
   const password =
-    typed ?? (await dialogue.secret(`Password for ${admin.user} (used once, not stored)`, { option: 'passwordFile' }))
-  if (password === '') return failed('No password was entered.')
-  const first = await admin.logIn(password)
-  if (!first.ok) {
-    if (first.code !== 'unauthorized') return first
-    const realm = ' and the realm: @pam for a Linux user, @pve for a Proxmox VE user'
-    const remedy = `Check the password${admin.user === DEFAULT_ADMINISTRATOR ? '' : realm}.`
-    return failed(`Proxmox rejected the login for ${admin.user}. ${remedy}`, 'noPermission')
+    knownPassword ??
+    (await dialogue.secret(`Password for ${admin.user} (used once, not stored)`, { option: 'passwordFile' }))
+  if (password === '') return attemptFailure('No password was entered.')
+  const passwordResult = await admin.logIn(password)
+  if (!passwordResult.ok) {
+    if (passwordResult.code !== 'unauthorized') return passwordResult
+    const realmHint = ' and the realm: @pam for a Linux user, @pve for a Proxmox VE user'
+    const remedy = `Check the password${admin.user === DEFAULT_ADMINISTRATOR ? '' : realmHint}.`
+    return attemptFailure(`Proxmox rejected the login for ${admin.user}. ${remedy}`, 'noPermission')
   }
-  if (first.factors === undefined) return { ok: true, admin }
-  if (first.factors.length === 0) {
+  if (passwordResult.factors === undefined) return { ok: true, admin }
+  if (passwordResult.factors.length === 0) {
     const sentence = `${admin.user} has no second factor that works in a terminal; security keys work only in a browser. Create the token yourself and paste it, or pass it with --token-file.`
-    return failed(sentence, 'noPermission')
+    return attemptFailure(sentence, 'noPermission')
   }
-  const kinds = first.factors.map((factor) => FACTOR_NAMES[factor]).join(' or ')
-  const code = (await dialogue.secret(`Second factor: ${kinds}`, { option: 'otpFile' })).replaceAll(/\s/g, '')
-  const second = await admin.answerChallenge(factorOf(code), code)
-  if (second.ok) return { ok: true, admin }
-  if (second.code !== 'unauthorized') return second
-  return failed('Proxmox rejected the second factor. Wait for the next code, and log in again.', 'noPermission')
+  const factorNames = passwordResult.factors.map((factor) => FACTOR_NAMES[factor]).join(' or ')
+  const code = (await dialogue.secret(`Second factor: ${factorNames}`, { option: 'otpFile' })).replaceAll(/\s/g, '')
+  const challengeResult = await admin.answerChallenge(detectFactorType(code), code)
+  if (challengeResult.ok) return { ok: true, admin }
+  if (challengeResult.code !== 'unauthorized') return challengeResult
+  return attemptFailure('Proxmox rejected the second factor. Wait for the next code, and log in again.', 'noPermission')
 }
 
-const FACTOR_NAMES: Readonly<Record<TypedFactor, string>> = {
+const FACTOR_NAMES: Readonly<Record<SecondFactorMethod, string>> = {
   totp: 'the code from your authenticator app',
   yubico: 'a Yubico OTP',
   recovery: 'a recovery key',
 }
 
 /** A TOTP code has only digits, a recovery key has dashes, and a Yubico OTP has only letters. */
-function factorOf(code: string): TypedFactor {
+function detectFactorType(code: string): SecondFactorMethod {
   return /^\d*$/.test(code) ? 'totp' : code.includes('-') ? 'recovery' : 'yubico'
 }

@@ -1,46 +1,51 @@
 import { loadConfiguration } from '../../app/configuration/load.ts'
-import { type ConfiguredCluster, configuredClusters } from '../../app/proxmox/configured.ts'
-import { hostAndPortOf } from '../../app/setup/certificates.ts'
-import { type AdminSession, type ClusterSurvey, callerOf, surveyCluster } from '../../app/setup/cluster-survey.ts'
-import { freeName } from '../../app/setup/draft.ts'
-import { keepPendingToken, readPendingToken } from '../../app/setup/pending-token.ts'
+import { type ConfiguredCluster, configuredClusters } from '../../app/proxmox/configured-clusters.ts'
+import { parseHostAndPort } from '../../app/setup/certificates.ts'
+import {
+  type AdminSession,
+  createApiCaller,
+  type DiscoveredCluster,
+  discoverCluster,
+} from '../../app/setup/cluster-discovery.ts'
+import { findUnusedName } from '../../app/setup/draft.ts'
+import { readPendingToken, savePendingToken } from '../../app/setup/pending-token.ts'
 import { createToken, hasToken, parseToken, readAccessState } from '../../app/setup/proxmox-access.ts'
 import type { ProxmoxAuth } from '../../clients/proxmox/settings.ts'
 import { InMemorySecret } from '../../config/secret.ts'
 import type { ProxmoxFeature } from '../../core/audit/access/features.ts'
 import { isTokenName, isUserName } from '../../core/audit/access/role-commands.ts'
-import { SetupStopped, StepSkipped } from './dialogue.ts'
-import { commandsThatOnlyAdd, grantAsAdministrator } from './privileges.ts'
+import { SetupAbortedError, StepSkippedError } from './dialogue.ts'
+import { buildAdditiveRoleCommands, grantAsAdministrator } from './privileges.ts'
 import { type ConfirmedNode, DEFAULT_ADMINISTRATOR, logIn } from './proxmox-login.ts'
-import { type Attempt, failed, type Session } from './session.ts'
+import { attemptFailure, type SetupResult, type SetupSession } from './session.ts'
 
 const DEFAULT_TOKEN_ID = 'watchdog@pve!watchdog'
 
 type Token = { readonly id: string; readonly secret: string }
 
 export type ClusterAccess = {
-  readonly survey: ClusterSurvey
+  readonly survey: DiscoveredCluster
   readonly auth: ProxmoxAuth
   /** The token to store. It is undefined if the configuration already has working credentials. */
   readonly token?: Token
   readonly admin?: AdminSession
 }
 
-const authOf = ({ id, secret }: Token): ProxmoxAuth => ({ kind: 'token', id, secret: new InMemorySecret(secret) })
+const toTokenAuth = ({ id, secret }: Token): ProxmoxAuth => ({ kind: 'token', id, secret: new InMemorySecret(secret) })
 
 /**
  * Returns the configured cluster that has an endpoint at the confirmed address or at the address of any surveyed node.
  */
 export function findConfiguredCluster(
-  session: Session,
+  session: SetupSession,
   node: ConfirmedNode,
-  survey?: ClusterSurvey,
+  survey?: DiscoveredCluster,
 ): ConfiguredCluster | undefined {
-  const addresses = [hostAndPortOf(node.endpoint.url).host, ...(survey?.nodes.map(({ ip }) => ip) ?? [])]
+  const addresses = [parseHostAndPort(node.endpoint.url).host, ...(survey?.nodes.map(({ ip }) => ip) ?? [])]
   const { hosts } = session.configuration()
   return configuredClusters(session.configuration()).find(
     ({ settings }) =>
-      settings.endpoints.some(({ url }) => addresses.includes(hostAndPortOf(url).host)) ||
+      settings.endpoints.some(({ url }) => addresses.includes(parseHostAndPort(url).host)) ||
       hosts.some(({ cluster, address }) => cluster === settings.cluster && addresses.includes(address) && survey),
   )
 }
@@ -49,27 +54,27 @@ export function findConfiguredCluster(
  * Obtains a token that can read the cluster. The token may come from the configuration or from an interrupted run, or
  * it may be pasted by the user or newly created.
  */
-export async function obtainAccess(session: Session, node: ConfirmedNode): Promise<ClusterAccess> {
+export async function obtainAccess(session: SetupSession, node: ConfirmedNode): Promise<ClusterAccess> {
   const { dialogue, options } = session
   if (!isTokenId(options.tokenId ?? DEFAULT_TOKEN_ID)) {
-    throw new SetupStopped('usage', `--token-id: expected an ID such as ${DEFAULT_TOKEN_ID}.`)
+    throw new SetupAbortedError('usage', `--token-id: expected an ID such as ${DEFAULT_TOKEN_ID}.`)
   }
-  const known = dialogue.hasAny('tokenFile', 'passwordFile') ? undefined : await reuseAccess(session, node)
-  if (known !== undefined) return known
+  const existingAccess = dialogue.hasAny('tokenFile', 'passwordFile') ? undefined : await reuseAccess(session, node)
+  if (existingAccess !== undefined) return existingAccess
   let showsMenu = false
   return session.attempt<ClusterAccess>(async () => {
     const password = showsMenu ? undefined : await askForRootPassword(session)
     showsMenu ||= password === ''
-    const way = password ? 'root' : await chooseWay(session)
-    if (way === 'skip') throw new StepSkipped()
-    if (way === 'commands') await printTokenCommands(session)
-    if (way === 'commands' || way === 'token') return usePastedToken(session, node)
+    const method = password ? 'root' : await chooseTokenMethod(session)
+    if (method === 'skip') throw new StepSkippedError()
+    if (method === 'commands') await printTokenCommands(session)
+    if (method === 'commands' || method === 'token') return usePastedToken(session, node)
     const name =
-      way === 'root'
+      method === 'root'
         ? DEFAULT_ADMINISTRATOR
         : await dialogue.text('Administrator, such as anna@pve', { option: 'admin' })
     const login = await logIn(session, node.endpoint, name, password || undefined)
-    return login.ok ? useAdministrator(session, node, login.admin) : login
+    return login.ok ? obtainTokenAsAdmin(session, node, login.admin) : login
   })
 }
 
@@ -77,20 +82,20 @@ export async function obtainAccess(session: Session, node: ConfirmedNode): Promi
  * Asks for the root password, which is how most users create the token. Returns undefined if the command-line options
  * already select a method.
  */
-async function askForRootPassword({ dialogue }: Session): Promise<string | undefined> {
-  if (!dialogue.canAsk || dialogue.hasAny('tokenFile', 'admin', 'passwordFile')) return undefined
+async function askForRootPassword({ dialogue }: SetupSession): Promise<string | undefined> {
+  if (!dialogue.canPrompt || dialogue.hasAny('tokenFile', 'admin', 'passwordFile')) return undefined
   dialogue.say('plain', 'Log in once to create an API token for the watchdog. The password will not be stored.')
   return dialogue.secret(`Password for ${DEFAULT_ADMINISTRATOR} (Enter for other ways to get a token)`)
 }
 
-async function chooseWay({ dialogue }: Session) {
+async function chooseTokenMethod({ dialogue }: SetupSession) {
   if (dialogue.has('tokenFile')) return 'token'
   if (dialogue.has('admin')) return 'other'
   if (dialogue.has('passwordFile')) return 'root'
-  if (!dialogue.canAsk) {
+  if (!dialogue.canPrompt) {
     const sentence =
       'The watchdog needs an API token. Pass one with --token-file, or pass an administrator’s password with --password-file to create it.'
-    throw new SetupStopped('usage', sentence)
+    throw new SetupAbortedError('usage', sentence)
   }
   return dialogue.select('The watchdog needs an API token. How do you want to provide one?', [
     { value: 'commands', label: 'Show the commands to create it on a node' },
@@ -101,123 +106,138 @@ async function chooseWay({ dialogue }: Session) {
   ])
 }
 
-async function reuseAccess(session: Session, node: ConfirmedNode): Promise<ClusterAccess | undefined> {
-  const configured = findConfiguredCluster(session, node)?.settings.auth
-  const pending = readPendingToken(session.installation)
+async function reuseAccess(session: SetupSession, node: ConfirmedNode): Promise<ClusterAccess | undefined> {
+  const configuredAuth = findConfiguredCluster(session, node)?.settings.auth
+  const pendingToken = readPendingToken(session.installation)
   const candidates = [
-    ...(configured === undefined ? [] : [{ auth: configured, token: undefined }]),
-    ...(pending?.fingerprint === node.fingerprint ? [{ auth: authOf(pending), token: pending }] : []),
+    ...(configuredAuth === undefined ? [] : [{ auth: configuredAuth, token: undefined }]),
+    ...(pendingToken?.fingerprint === node.fingerprint
+      ? [{ auth: toTokenAuth(pendingToken), token: pendingToken }]
+      : []),
   ]
   for (const { auth, token } of candidates) {
-    const read = await surveyCluster(callerOf(node.endpoint, auth))
-    if (!read.ok) continue
+    const result = await discoverCluster(createApiCaller(node.endpoint, auth))
+    if (!result.ok) continue
     if (token !== undefined)
       session.dialogue.say('good', `Continuing with the token ${token.id} from the previous run.`)
-    return { survey: read.survey, auth, token }
+    return { survey: result.survey, auth, token }
   }
   return undefined
 }
 
-async function printTokenCommands({ dialogue, options }: Session): Promise<void> {
+async function printTokenCommands({ dialogue, options }: SetupSession): Promise<void> {
   const major = await dialogue.select('Which version of Proxmox VE do the nodes run?', [
     { value: '9', label: '9' },
     { value: '8', label: '8 or 7' },
   ])
   dialogue.say('plain', 'Run these commands as root on a node. The token secret is shown as "value" in the output.')
-  dialogue.say('copy', commandsThatOnlyAdd(options.tokenId ?? DEFAULT_TOKEN_ID, basicFeatures(), Number(major)))
+  dialogue.say(
+    'copy',
+    buildAdditiveRoleCommands(options.tokenId ?? DEFAULT_TOKEN_ID, getDefaultFeatures(), Number(major)),
+  )
 }
 
-async function usePastedToken(session: Session, node: ConfirmedNode): Promise<Attempt<ClusterAccess>> {
+async function usePastedToken(session: SetupSession, node: ConfirmedNode): Promise<SetupResult<ClusterAccess>> {
   const { dialogue, options } = session
   const isFromFile = dialogue.has('tokenFile')
   const parsed = parseToken(await dialogue.secret('Token secret', { option: 'tokenFile' }))
   if (parsed === undefined)
-    return failed('That is not a valid token secret. A secret looks like 01234567-89ab-cdef-0123-456789abcdef.')
-  const named = parsed.id ?? options.tokenId ?? (isFromFile ? DEFAULT_TOKEN_ID : undefined)
+    return attemptFailure('That is not a valid token secret. A secret looks like 01234567-89ab-cdef-0123-456789abcdef.')
+  const knownId = parsed.id ?? options.tokenId ?? (isFromFile ? DEFAULT_TOKEN_ID : undefined)
   const token = {
-    id: named ?? (await dialogue.text('Token ID', { initial: DEFAULT_TOKEN_ID })),
+    id: knownId ?? (await dialogue.text('Token ID', { initial: DEFAULT_TOKEN_ID })),
     secret: parsed.secret,
   }
-  if (!isTokenId(token.id)) return failed(`A token ID looks like ${DEFAULT_TOKEN_ID}.`)
+  if (!isTokenId(token.id)) return attemptFailure(`A token ID looks like ${DEFAULT_TOKEN_ID}.`)
   return tryToken(session, node, token)
 }
 
-async function tryToken(session: Session, node: ConfirmedNode, token: Token): Promise<Attempt<ClusterAccess>> {
-  const auth = authOf(token)
-  const read = await surveyCluster(callerOf(node.endpoint, auth))
-  if (read.ok) {
-    keepPendingToken(session.installation, { ...token, cluster: read.survey.name, fingerprint: node.fingerprint })
-    return { ok: true, survey: read.survey, auth, token }
+async function tryToken(session: SetupSession, node: ConfirmedNode, token: Token): Promise<SetupResult<ClusterAccess>> {
+  const auth = toTokenAuth(token)
+  const result = await discoverCluster(createApiCaller(node.endpoint, auth))
+  if (result.ok) {
+    savePendingToken(session.installation, { ...token, cluster: result.survey.name, fingerprint: node.fingerprint })
+    return { ok: true, survey: result.survey, auth, token }
   }
-  if (read.code === 'unauthorized') {
+  if (result.code === 'unauthorized') {
     const remedy =
       'Check its ID and secret, and make sure that the token and its user are enabled and have not expired.'
-    return failed(`Proxmox rejected the token ${token.id}. ${remedy}`, 'noPermission')
+    return attemptFailure(`Proxmox rejected the token ${token.id}. ${remedy}`, 'noPermission')
   }
-  if (read.code !== 'forbidden') return read
+  if (result.code !== 'forbidden') return result
   const [user, name] = token.id.split('!')
   const remedy = `\`proxmox-watchdog proxmox role --user ${user} --token ${name}\` prints the commands that grant its privileges.`
-  return failed(`The token ${token.id} does not have permission to read the cluster status. ${remedy}`, 'noPermission')
+  return attemptFailure(
+    `The token ${token.id} does not have permission to read the cluster status. ${remedy}`,
+    'noPermission',
+  )
 }
 
-async function useAdministrator(
-  session: Session,
+async function obtainTokenAsAdmin(
+  session: SetupSession,
   node: ConfirmedNode,
   admin: AdminSession,
-): Promise<Attempt<ClusterAccess>> {
-  const read = await surveyCluster(admin.call)
-  if (!read.ok) return refusedTo(admin, read)
-  const { survey } = read
-  const works = async (auth: ProxmoxAuth) =>
-    (await callerOf(node.endpoint, auth)({ method: 'GET', path: '/version' })).ok
+): Promise<SetupResult<ClusterAccess>> {
+  const result = await discoverCluster(admin.call)
+  if (!result.ok) return toAdminFailure(admin, result)
+  const { survey } = result
+  const isAccepted = async (auth: ProxmoxAuth) =>
+    (await createApiCaller(node.endpoint, auth)({ method: 'GET', path: '/version' })).ok
   const { tokenId } = session.options
   // A working token is never replaced, because it must keep working if the user cancels this run later.
-  const isWanted = (id: string | undefined) => tokenId === undefined || tokenId === id
-  const configured = findConfiguredCluster(session, node, survey)?.settings.auth
-  const configuredId = configured?.kind === 'token' ? configured.id : undefined
-  if (configured !== undefined && isWanted(configuredId) && (await works(configured))) {
-    return { ok: true, survey, auth: configured, admin }
+  const matchesRequestedId = (id: string | undefined) => tokenId === undefined || tokenId === id
+  const configuredAuth = findConfiguredCluster(session, node, survey)?.settings.auth
+  const configuredId = configuredAuth?.kind === 'token' ? configuredAuth.id : undefined
+  if (configuredAuth !== undefined && matchesRequestedId(configuredId) && (await isAccepted(configuredAuth))) {
+    return { ok: true, survey, auth: configuredAuth, admin }
   }
-  const pending = readPendingToken(session.installation)
-  const isUsable = pending?.cluster === survey.name && isWanted(pending.id) && (await works(authOf(pending)))
-  if (isUsable) session.dialogue.say('good', `Continuing with the token ${pending.id} from the previous run.`)
-  const made = isUsable
-    ? { ok: true as const, token: pending }
-    : await makeToken(session, admin, tokenId ?? configuredId ?? DEFAULT_TOKEN_ID)
-  if (!made.ok) return made
-  const { token } = made
-  keepPendingToken(session.installation, { ...token, cluster: survey.name, fingerprint: node.fingerprint })
-  const granted = await grantAsAdministrator(session, admin, token.id, basicFeatures(), survey.major)
-  if (!granted.ok) return refusedTo(admin, granted)
-  const tried = await tryToken(session, node, token)
-  return tried.ok ? { ...tried, admin } : tried
+  const pendingToken = readPendingToken(session.installation)
+  const isUsable =
+    pendingToken?.cluster === survey.name &&
+    matchesRequestedId(pendingToken.id) &&
+    (await isAccepted(toTokenAuth(pendingToken)))
+  if (isUsable) session.dialogue.say('good', `Continuing with the token ${pendingToken.id} from the previous run.`)
+  const tokenResult = isUsable
+    ? { ok: true as const, token: pendingToken }
+    : await createOrReplaceToken(session, admin, tokenId ?? configuredId ?? DEFAULT_TOKEN_ID)
+  if (!tokenResult.ok) return tokenResult
+  const { token } = tokenResult
+  savePendingToken(session.installation, { ...token, cluster: survey.name, fingerprint: node.fingerprint })
+  const grantResult = await grantAsAdministrator(session, admin, token.id, getDefaultFeatures(), survey.major)
+  if (!grantResult.ok) return toAdminFailure(admin, grantResult)
+  const accessResult = await tryToken(session, node, token)
+  return accessResult.ok ? { ...accessResult, admin } : accessResult
 }
 
-async function makeToken(session: Session, admin: AdminSession, wanted: string): Promise<Attempt<{ token: Token }>> {
+async function createOrReplaceToken(
+  session: SetupSession,
+  admin: AdminSession,
+  requestedId: string,
+): Promise<SetupResult<{ token: Token }>> {
   const { dialogue } = session
-  const read = await readAccessState(admin.call)
-  if (!read.ok) return refusedTo(admin, read)
-  const free = freeName(wanted, (id) => hasToken(read.state, id))
-  const exists = `The token ${wanted} already exists, and Proxmox cannot show its secret again.`
-  let way = free === wanted ? 'new' : dialogue.take('replaceToken') ? 'replace' : undefined
-  if (way === undefined && !dialogue.canAsk) {
-    const remedy = `Pass it with --token-file, create another with --token-id '${free}', or pass --replace-token.`
-    throw new SetupStopped('usage', `${exists} ${remedy}`)
+  const result = await readAccessState(admin.call)
+  if (!result.ok) return toAdminFailure(admin, result)
+  const freeId = findUnusedName(requestedId, (id) => hasToken(result.state, id))
+  const existsMessage = `The token ${requestedId} already exists, and Proxmox cannot show its secret again.`
+  let method = freeId === requestedId ? 'new' : dialogue.take('replaceToken') ? 'replace' : undefined
+  if (method === undefined && !dialogue.canPrompt) {
+    const remedy = `Pass it with --token-file, create another with --token-id '${freeId}', or pass --replace-token.`
+    throw new SetupAbortedError('usage', `${existsMessage} ${remedy}`)
   }
-  way ??= await dialogue.select(exists, [
-    { value: 'new', label: `Keep it, and create ${free}` },
+  method ??= await dialogue.select(existsMessage, [
+    { value: 'new', label: `Keep it, and create ${freeId}` },
     { value: 'replace', label: 'Replace it', hint: 'anything still using it will lose access' },
   ])
-  const id = way === 'new' ? free : wanted
-  const created = await createToken(admin.call, read.state, id, way === 'replace')
-  if (!created.ok) return refusedTo(admin, created)
+  const id = method === 'new' ? freeId : requestedId
+  const created = await createToken(admin.call, result.state, id, method === 'replace')
+  if (!created.ok) return toAdminFailure(admin, created)
   dialogue.say('good', `Created the token ${id}.`)
   return { ok: true, token: { id, secret: created.secret } }
 }
 
-function refusedTo(admin: AdminSession, failure: { readonly sentence: string; readonly code?: string }) {
-  if (failure.code !== 'forbidden') return failed(failure.sentence, 'unavailable')
-  return failed(`${failure.sentence} ${admin.user} needs the Administrator role on /.`, 'noPermission')
+function toAdminFailure(admin: AdminSession, failure: { readonly sentence: string; readonly code?: string }) {
+  if (failure.code !== 'forbidden') return attemptFailure(failure.sentence, 'unavailable')
+  return attemptFailure(`${failure.sentence} ${admin.user} needs the Administrator role on /.`, 'noPermission')
 }
 
 function isTokenId(id: string): boolean {
@@ -226,7 +246,7 @@ function isTokenId(id: string): boolean {
 }
 
 /** Returns the features that are enabled for every cluster by default. */
-function basicFeatures(): readonly ProxmoxFeature[] {
+function getDefaultFeatures(): readonly ProxmoxFeature[] {
   const text = `proxmox: [{ endpoints: [{ url: "https://pve:8006" }], token: { id: ${DEFAULT_TOKEN_ID}, secret: { env: TOKEN } } }]`
   const loaded = loadConfiguration({ text, env: {} })
   return (loaded.ok ? configuredClusters(loaded.configuration)[0]?.features : undefined) ?? ['views']

@@ -1,60 +1,62 @@
 import { join } from 'node:path'
 import { setTimeout } from 'node:timers/promises'
 import { SOCKET_NAME } from '../../api/socket-name.ts'
-import { systemctl, UNIT } from '../../app/setup/installation.ts'
+import { SYSTEMD_UNIT, systemctl } from '../../app/setup/installation.ts'
 import type { Result } from '../../core/result.ts'
 import { Client } from '../client.ts'
 import { renderStatus } from '../render/status.ts'
-import { canvasOf } from '../text/canvas.ts'
-import type { Session } from './session.ts'
+import { createCanvas } from '../text/canvas.ts'
+import type { SetupSession } from './session.ts'
 
 /** The first status is shown once every host has answered, or after this time. */
-const FIRST_ROUND_MS = 10_000
-const POLL_MS = 500
+const FIRST_ROUND_TIMEOUT_MS = 10_000
+const POLL_INTERVAL_MS = 500
 
-export function clientFor(session: Session): Client {
+export function createSessionClient(session: SetupSession): Client {
   return new Client(join(session.configuration().stateDirectory, SOCKET_NAME))
 }
 
 /** Makes the watchdog use the written configuration. `isRunning` is false if the user has to start it. */
-export async function applyConfiguration(session: Session): Promise<Result<{ isRunning: boolean }>> {
+export async function applyConfiguration(session: SetupSession): Promise<Result<{ isRunning: boolean }>> {
   const { dialogue, installation } = session
   const { kind } = installation
-  const reloaded = await clientFor(session).call('reload', { timeoutMs: 120_000 })
-  if (reloaded.ok && !reloaded.value.ok) return { ok: false, sentence: reloaded.value.sentence }
-  if (reloaded.ok && (reloaded.value.needsRestart ?? []).length === 0) {
+  const reloadReply = await createSessionClient(session).call('reload', { timeoutMs: 120_000 })
+  if (reloadReply.ok && !reloadReply.value.ok) return { ok: false, sentence: reloadReply.value.sentence }
+  if (reloadReply.ok && (reloadReply.value.needsRestart ?? []).length === 0) {
     dialogue.say('good', 'The running watchdog has loaded the changes.')
     return { ok: true, isRunning: true }
   }
   if (kind !== 'service') {
-    const start =
-      kind === 'container' ? `docker compose ${reloaded.ok ? 'restart' : 'up --detach'}` : session.command('run')
-    const what = reloaded.ok ? 'Some changes require a restart. Restart the watchdog with' : 'Start the watchdog with'
-    dialogue.say('warning', `${what}: ${start}`)
-    return { ok: true, isRunning: reloaded.ok }
+    const startCommand =
+      kind === 'container' ? `docker compose ${reloadReply.ok ? 'restart' : 'up --detach'}` : session.command('run')
+    const instruction = reloadReply.ok
+      ? 'Some changes require a restart. Restart the watchdog with'
+      : 'Start the watchdog with'
+    dialogue.say('warning', `${instruction}: ${startCommand}`)
+    return { ok: true, isRunning: reloadReply.ok }
   }
-  const isEnabled = reloaded.ok || (await systemctl('enable'))
+  const isEnabled = reloadReply.ok || (await systemctl('enable'))
   if (!isEnabled || !(await systemctl('restart'))) {
-    return { ok: false, sentence: `The service did not start. Run \`journalctl -u ${UNIT}\` for details.` }
+    return { ok: false, sentence: `The service did not start. Run \`journalctl -u ${SYSTEMD_UNIT}\` for details.` }
   }
   dialogue.say('good', `The service is running in ${session.configuration().mode} mode.`)
   return { ok: true, isRunning: true }
 }
 
 /** Makes the watchdog use the restored configuration after the new one could not be applied. */
-export async function recover(session: Session, wasRunning: boolean): Promise<void> {
-  const isRunning = (await clientFor(session).call('reload')).ok
+export async function reloadAfterRollback(session: SetupSession, wasRunning: boolean): Promise<void> {
+  const isRunning = (await createSessionClient(session).call('reload')).ok
   if (wasRunning && !isRunning && session.installation.kind === 'service') await systemctl('restart')
 }
 
 /** Prints `status`, and the forecast of a power failure if a UPS was set up. */
-export async function showFirstStatus(session: Session, withUpsPlan: boolean): Promise<void> {
+export async function showFirstStatus(session: SetupSession, withUpsPlan: boolean): Promise<void> {
   const { cli } = session
-  const client = clientFor(session)
+  const client = createSessionClient(session)
   let reply = await client.call('status')
-  for (let waited = 0; waited < FIRST_ROUND_MS; waited += POLL_MS) {
+  for (let waitedMs = 0; waitedMs < FIRST_ROUND_TIMEOUT_MS; waitedMs += POLL_INTERVAL_MS) {
     if (!reply.ok || reply.value.hosts.every(({ verdict }) => verdict !== 'unknown')) break
-    await setTimeout(POLL_MS)
+    await setTimeout(POLL_INTERVAL_MS)
     reply = await client.call('status')
   }
   if (withUpsPlan) {
@@ -63,5 +65,5 @@ export async function showFirstStatus(session: Session, withUpsPlan: boolean): P
     cli.terminal.out('')
     await planPowerFailure({ ...cli, globals: () => ({ stateDirectory }) }, undefined, { summary: true })
   }
-  cli.terminal.out(`\n${reply.ok ? renderStatus(reply.value, canvasOf(cli.terminal)) : reply.sentence}`)
+  cli.terminal.out(`\n${reply.ok ? renderStatus(reply.value, createCanvas(cli.terminal)) : reply.sentence}`)
 }

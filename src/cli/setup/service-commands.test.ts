@@ -1,5 +1,5 @@
 import { expect, test } from 'vitest'
-import { serviceCommands } from './service-commands.ts'
+import { buildServiceInstallCommands } from './service-commands.ts'
 
 test.each([
   [
@@ -9,5 +9,5 @@ test.each([
   ['/tmp/my clone', "sudo cp -rT '/tmp/my clone' /opt/proxmox-watchdog"],
   ['/opt/proxmox-watchdog', 'sudo ln -sf /opt/proxmox-watchdog/bin/proxmox-watchdog /usr/local/bin/'],
 ])('the way from a program in %s to a service begins with "%s"', (root, first) => {
-  expect(serviceCommands(root)[0]).toBe(first)
+  expect(buildServiceInstallCommands(root)[0]).toBe(first)
 })

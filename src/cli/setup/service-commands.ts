@@ -1,37 +1,39 @@
 import { existsSync } from 'node:fs'
 import { resolve } from 'node:path'
-import { UNIT } from '../../app/setup/installation.ts'
-import { pathWord, type Session } from './session.ts'
+import { SYSTEMD_UNIT } from '../../app/setup/installation.ts'
+import { quotePath, type SetupSession } from './session.ts'
 
 /** The directory from which the systemd unit runs the program. */
-const UNIT_ROOT = '/opt/proxmox-watchdog'
+const SERVICE_INSTALL_DIRECTORY = '/opt/proxmox-watchdog'
 
 /**
  * Explains how to install the service if the program runs from a Git clone or an npm installation. This is shown before
  * any prompts, because the service keeps its configuration in a different location.
  */
-export function offerService({ cli, dialogue, installation }: Session): void {
+export function suggestServiceInstall({ cli, dialogue, installation }: SetupSession): void {
   if (installation.kind !== 'manual' || cli.globals().config !== undefined || !existsSync('/run/systemd/system')) return
   dialogue.say(
     'warning',
     'The watchdog is not installed as a service, so you will have to start it manually. To install a service that starts at boot, exit setup and run:',
   )
   // The main file is src/main.ts or dist/main.js.
-  dialogue.say('copy', serviceCommands(resolve(process.argv[1] ?? '', '../..')).join('\n'))
+  dialogue.say('copy', buildServiceInstallCommands(resolve(process.argv[1] ?? '', '../..')).join('\n'))
 }
 
 /** Returns the commands that turn the program in `root` into a service. */
-export function serviceCommands(root: string): string[] {
+export function buildServiceInstallCommands(root: string): string[] {
   // The unit hides these directories from the service, so a program in one of them is copied. For other directories a
   // symlink is better, because it picks up upgrades.
   const isHidden = /^\/(?:home|root|tmp|var\/tmp)\//.test(root)
   return [
-    ...(root === UNIT_ROOT ? [] : [`sudo ${isHidden ? 'cp -rT' : 'ln -sT'} ${pathWord(root)} ${UNIT_ROOT}`]),
+    ...(root === SERVICE_INSTALL_DIRECTORY
+      ? []
+      : [`sudo ${isHidden ? 'cp -rT' : 'ln -sT'} ${quotePath(root)} ${SERVICE_INSTALL_DIRECTORY}`]),
     ...(isHidden || !root.includes('/node_modules/')
-      ? [`sudo ln -sf ${UNIT_ROOT}/bin/proxmox-watchdog /usr/local/bin/`]
+      ? [`sudo ln -sf ${SERVICE_INSTALL_DIRECTORY}/bin/proxmox-watchdog /usr/local/bin/`]
       : []),
-    `sudo useradd --system --user-group --home /var/lib/proxmox-watchdog ${UNIT}`,
-    `sudo cp ${UNIT_ROOT}/deploy/systemd/${UNIT}.service /etc/systemd/system/`,
-    `sudo ${UNIT_ROOT}/bin/proxmox-watchdog setup`,
+    `sudo useradd --system --user-group --home /var/lib/proxmox-watchdog ${SYSTEMD_UNIT}`,
+    `sudo cp ${SERVICE_INSTALL_DIRECTORY}/deploy/systemd/${SYSTEMD_UNIT}.service /etc/systemd/system/`,
+    `sudo ${SERVICE_INSTALL_DIRECTORY}/bin/proxmox-watchdog setup`,
   ]
 }

@@ -1,7 +1,7 @@
 import { dirname, join, resolve } from 'node:path'
 import { isDeepStrictEqual } from 'node:util'
 import { loadConfiguration } from '../../app/configuration/load.ts'
-import type { AdminSession } from '../../app/setup/cluster-survey.ts'
+import type { AdminSession } from '../../app/setup/cluster-discovery.ts'
 import { Draft } from '../../app/setup/draft.ts'
 import type { Installation } from '../../app/setup/installation.ts'
 import type { Configuration } from '../../config/configuration.ts'
@@ -9,17 +9,17 @@ import type { LoadResult } from '../../config/load.ts'
 import { SERVICE_CONFIG_FILE } from '../../config/locate.ts'
 import { formatProblems } from '../../config/problem.ts'
 import type { MachineFacts } from '../../config/risks/risk.ts'
-import { normalizePastedText } from '../../config/slips/as-seen.ts'
+import { normalizePastedText } from '../../config/typos/normalize.ts'
 import { readDocument } from '../../config/yaml/document.ts'
+import { shellQuote } from '../../core/escape.ts'
 import type { Failure, Result } from '../../core/result.ts'
-import { shellWord } from '../../core/visible.ts'
 import type { DiscoveryNetwork } from '../../ports/power-device.ts'
 import type { Cli } from '../cli.ts'
 import type { Exit } from '../exit-codes.ts'
-import { type Dialogue, SetupStopped } from './dialogue.ts'
+import { type Dialogue, SetupAbortedError } from './dialogue.ts'
 import type { SetupOptions } from './options.ts'
 
-const NEW_FILE = `# proxmox-watchdog configuration. Edit it by hand or with \`proxmox-watchdog setup STEP\`.
+const NEW_CONFIG_TEMPLATE = `# proxmox-watchdog configuration. Edit it by hand or with \`proxmox-watchdog setup STEP\`.
 # docs/configuration.md describes every key, and \`proxmox-watchdog config check\` reports errors and risks.
 
 # In dry-run mode, the watchdog only reports what it would do. To let it take action, run \`proxmox-watchdog setup act\`.
@@ -28,71 +28,74 @@ http: { listen: 127.0.0.1 }
 `
 
 /** Facts about this machine, and the networks to search for power devices. */
-export type Surroundings = {
+export type SetupEnvironment = {
   readonly machine: MachineFacts
   readonly networks: readonly DiscoveryNetwork[]
   /** Returns the ARP cache as a map from IP address to MAC address. */
   readonly macAddresses?: () => ReadonlyMap<string, string>
 }
 
-export type Attempt<Value = unknown> = Result<Value, Failure<{ exit?: Exit }>>
+export type SetupResult<Value = unknown> = Result<Value, Failure<{ exit?: Exit }>>
 
-export function failed(sentence: string, exit: Exit = 'usage'): Failure<{ exit: Exit }> {
+export function attemptFailure(sentence: string, exit: Exit = 'usage'): Failure<{ exit: Exit }> {
   return { ok: false, exit, sentence }
 }
 
 /** Quotes a path for the shell if necessary. */
-export function pathWord(path: string): string {
-  return /^[\w./@+-]+$/.test(path) ? path : shellWord(path)
+export function quotePath(path: string): string {
+  return /^[\w./@+-]+$/.test(path) ? path : shellQuote(path)
 }
 
 /**
  * The state shared by the steps of one `setup` run. The steps edit `draft`, and do not change anything that a running
  * watchdog reads.
  */
-export class Session {
+export class SetupSession {
   readonly cli: Cli
   readonly options: SetupOptions
   readonly dialogue: Dialogue
   readonly installation: Installation
-  readonly surroundings: Surroundings
+  readonly environment: SetupEnvironment
   readonly draft: Draft
   /** The administrators who have logged in, by the name of their cluster in the configuration. */
-  readonly administrators = new Map<string, AdminSession>()
+  readonly adminSessions = new Map<string, AdminSession>()
   /** The clusters whose privileges are checked at the end, even if their features have not changed. */
   readonly visitedClusters = new Set<string>()
   /** The commands to suggest at the end, each with its purpose. */
   readonly nextCommands = new Map<string, string>()
   /** The host on which `setup` is running, either directly or inside a guest. */
-  ownHost: string | undefined
+  localHostName: string | undefined
   /** The login to create for the page. */
   login: { readonly name: string; readonly password: string } | undefined
-  #last: { readonly text: string; readonly loaded: LoadResult } | undefined
+  #lastLoad: { readonly text: string; readonly loaded: LoadResult } | undefined
 
   constructor(
     cli: Cli,
     options: SetupOptions,
     dialogue: Dialogue,
     installation: Installation,
-    surroundings: Surroundings,
+    surroundings: SetupEnvironment,
   ) {
-    this.surroundings = surroundings
+    this.environment = surroundings
     this.cli = cli
     this.options = options
     this.dialogue = dialogue
     this.installation = installation
-    this.draft = new Draft(installation.original === undefined ? NEW_FILE : this.#normalizedText(installation.original))
+    this.draft = new Draft(
+      installation.original === undefined ? NEW_CONFIG_TEMPLATE : this.#normalizeText(installation.original),
+    )
     if (installation.original !== undefined) return
     // Only the service can use the default state directory.
-    const beside = installation.file === SERVICE_CONFIG_FILE ? undefined : join(dirname(installation.file), 'state')
-    const stateDirectory = cli.globals().stateDirectory ?? beside
+    const defaultStateDirectory =
+      installation.file === SERVICE_CONFIG_FILE ? undefined : join(dirname(installation.file), 'state')
+    const stateDirectory = cli.globals().stateDirectory ?? defaultStateDirectory
     if (stateDirectory !== undefined) this.draft.set(['stateDirectory'], resolve(stateDirectory))
   }
 
   /** Returns the draft as the watchdog would load it. */
   configuration(): Configuration {
     const loaded = this.#load()
-    if (!loaded.ok) throw new SetupStopped('configuration', loaded.sentence)
+    if (!loaded.ok) throw new SetupAbortedError('configuration', loaded.sentence)
     return loaded.configuration
   }
 
@@ -100,15 +103,15 @@ export class Session {
    * Runs `ask` until it succeeds and leaves a valid draft. The changes made by a failed attempt are undone. Without a
    * terminal, the first failure ends the run.
    */
-  async attempt<Value>(ask: () => Promise<Attempt<Value>>): Promise<Readonly<Value>> {
+  async attempt<Value>(action: () => Promise<SetupResult<Value>>): Promise<Readonly<Value>> {
     for (;;) {
       const undo = this.checkpoint()
-      const tried = await ask()
-      const loaded = tried.ok ? this.#load() : tried
-      if (tried.ok && loaded.ok) return tried
+      const result = await action()
+      const loaded = result.ok ? this.#load() : result
+      if (result.ok && loaded.ok) return result
       undo()
       const { exit = 'unavailable', sentence } = loaded as Failure<{ exit?: Exit }>
-      if (!this.dialogue.canAsk) throw new SetupStopped(exit, sentence)
+      if (!this.dialogue.canPrompt) throw new SetupAbortedError(exit, sentence)
       this.dialogue.say('error', sentence)
     }
   }
@@ -127,35 +130,35 @@ export class Session {
   }
 
   /** Returns a command line as the user has to type it for this installation. */
-  command(words: string): string {
+  command(args: string): string {
     const { kind, file } = this.installation
-    const named = this.cli.globals().config === undefined ? '' : ` --config ${pathWord(file)}`
-    if (kind === 'container') return `docker compose exec watchdog proxmox-watchdog ${words}`
-    return `${kind === 'service' && this.cli.env.SUDO_USER ? 'sudo ' : ''}proxmox-watchdog ${words}${named}`
+    const configFlag = this.cli.globals().config === undefined ? '' : ` --config ${quotePath(file)}`
+    if (kind === 'container') return `docker compose exec watchdog proxmox-watchdog ${args}`
+    return `${kind === 'service' && this.cli.env.SUDO_USER ? 'sudo ' : ''}proxmox-watchdog ${args}${configFlag}`
   }
 
   /**
    * Returns the text that the watchdog actually parses. If a file is invalid as written, the watchdog first removes
    * unusual line endings and invisible characters. Editing the raw text of such a file would lose settings.
    */
-  #normalizedText(original: string): string {
+  #normalizeText(original: string): string {
     const load = (text: string) => loadConfiguration({ file: this.installation.file, text, env: this.cli.env })
     const loaded = load(original)
-    if (!loaded.ok) throw new SetupStopped('configuration', formatProblems(loaded.problems))
+    if (!loaded.ok) throw new SetupAbortedError('configuration', formatProblems(loaded.problems))
     const cleaned = normalizePastedText(original)
-    const dataOf = (text: string) => readDocument(text, '').document?.data
-    if (isDeepStrictEqual(dataOf(original), dataOf(cleaned))) return original
-    const again = load(cleaned)
-    return again.ok && isDeepStrictEqual(again.written.data, loaded.written.data) ? cleaned : original
+    const parseData = (text: string) => readDocument(text, '').document?.data
+    if (isDeepStrictEqual(parseData(original), parseData(cleaned))) return original
+    const cleanedResult = load(cleaned)
+    return cleanedResult.ok && isDeepStrictEqual(cleanedResult.written.data, loaded.written.data) ? cleaned : original
   }
 
-  #load(): Attempt<{ configuration: Configuration }> {
+  #load(): SetupResult<{ configuration: Configuration }> {
     const text = this.draft.text()
-    if (this.#last?.text !== text) {
-      this.#last = { text, loaded: loadConfiguration({ file: this.installation.file, text, env: this.cli.env }) }
+    if (this.#lastLoad?.text !== text) {
+      this.#lastLoad = { text, loaded: loadConfiguration({ file: this.installation.file, text, env: this.cli.env }) }
     }
-    const { loaded } = this.#last
-    if (!loaded.ok) return failed(formatProblems(loaded.problems), 'configuration')
+    const { loaded } = this.#lastLoad
+    if (!loaded.ok) return attemptFailure(formatProblems(loaded.problems), 'configuration')
     const { stateDirectory = loaded.configuration.stateDirectory } = this.cli.globals()
     return { ok: true, configuration: { ...loaded.configuration, stateDirectory: resolve(stateDirectory) } }
   }

@@ -1,15 +1,15 @@
-import { configuredClusters } from '../../app/proxmox/configured.ts'
-import { ensureSshKey, trySsh } from '../../app/setup/ssh-access.ts'
-import { list } from '../../core/phrase.ts'
-import { shellWord } from '../../core/visible.ts'
-import { SetupStopped, StepSkipped } from './dialogue.ts'
-import { type Attempt, failed, type Session } from './session.ts'
+import { configuredClusters } from '../../app/proxmox/configured-clusters.ts'
+import { ensureSshKey, testSshLogin } from '../../app/setup/ssh-access.ts'
+import { shellQuote } from '../../core/escape.ts'
+import { formatList } from '../../core/format.ts'
+import { SetupAbortedError, StepSkippedError } from './dialogue.ts'
+import { attemptFailure, type SetupResult, type SetupSession } from './session.ts'
 
 /** Every node of a cluster reads this file as the authorized keys of root. */
-const AUTHORIZED_KEYS = '/etc/pve/priv/authorized_keys'
+const AUTHORIZED_KEYS_PATH = '/etc/pve/priv/authorized_keys'
 
 /** Gives the watchdog SSH access to the nodes, for rolling updates and the node package. */
-export async function setUpUpdates(session: Session): Promise<void> {
+export async function setUpUpdates(session: SetupSession): Promise<void> {
   const { dialogue, draft } = session
   const { proxmox } = session.configuration()
   if (proxmox.length === 0) {
@@ -25,7 +25,7 @@ export async function setUpUpdates(session: Session): Promise<void> {
     { option: 'sshFor', initial: [], unattended: [] },
   )
   if (features.length === 0) return
-  for (const index of proxmox.keys()) await connectCluster(session, index)
+  for (const index of proxmox.keys()) await setUpClusterSsh(session, index)
   if (features.includes('updates')) {
     draft.set(['updates'], draft.get(['updates']) ?? {})
     session.nextCommands.set('updates plan', 'previews a rolling update')
@@ -36,47 +36,51 @@ export async function setUpUpdates(session: Session): Promise<void> {
   }
 }
 
-async function connectCluster(session: Session, index: number): Promise<void> {
+async function setUpClusterSsh(session: SetupSession, index: number): Promise<void> {
   const { dialogue, draft, installation, options } = session
   const { proxmox, stateDirectory } = session.configuration()
   const key = await ensureSshKey(installation, proxmox[index]?.ssh?.keyFile)
   if (!key.ok) {
-    if (!dialogue.canAsk) throw new SetupStopped('unavailable', key.sentence)
+    if (!dialogue.canPrompt) throw new SetupAbortedError('unavailable', key.sentence)
     dialogue.say('error', `${key.sentence} Then run: ${session.command('setup updates')}`)
-    throw new StepSkipped()
+    throw new StepSkippedError()
   }
   draft.set(['proxmox', index, 'ssh', 'keyFile'], key.keyFile)
   if (options.sshPort !== undefined) draft.set(['proxmox', index, 'ssh', 'port'], options.sshPort)
   installation.ensureStateDirectory(stateDirectory)
-  if ((await tryNodes(session, index)).ok) return
+  if ((await testSshLogins(session, index)).ok) return
   dialogue.say(
     'plain',
     `To let the watchdog log in to all nodes in cluster ${proxmox[index]?.cluster}, run this command as root on any one of them:`,
   )
-  dialogue.say('copy', `echo ${shellWord(key.publicKey)} >> ${AUTHORIZED_KEYS}`)
+  dialogue.say('copy', `echo ${shellQuote(key.publicKey)} >> ${AUTHORIZED_KEYS_PATH}`)
   await session.attempt(async () => {
     const choices = [
       { value: 'test', label: 'Yes, test the login' },
       { value: 'skip', label: 'Skip this step' },
     ] as const
     if ((await dialogue.select('Has the key been installed?', choices, { unattended: 'test' })) === 'skip')
-      throw new StepSkipped()
-    return tryNodes(session, index)
+      throw new StepSkippedError()
+    return testSshLogins(session, index)
   })
 }
 
-async function tryNodes(session: Session, index: number): Promise<Attempt> {
+async function testSshLogins(session: SetupSession, index: number): Promise<SetupResult> {
   const ssh = configuredClusters(session.configuration())[index]?.ssh
-  if (ssh === undefined) return failed('SSH is not configured.', 'software')
+  if (ssh === undefined) return attemptFailure('SSH is not configured.', 'software')
   const results = await Promise.all(
-    Object.keys(ssh.addresses).map(async (host) => ({ host, tried: await trySsh(session.installation, ssh, host) })),
+    Object.keys(ssh.addresses).map(async (host) => ({
+      host,
+      tried: await testSshLogin(session.installation, ssh, host),
+    })),
   )
-  const reached = results.filter(({ tried }) => tried.ok).map(({ host }) => host)
+  const reachableHosts = results.filter(({ tried }) => tried.ok).map(({ host }) => host)
   const failures = results.flatMap(({ tried }) => (tried.ok ? [] : [tried]))
   const reasons = failures.map(({ sentence }) => sentence).join('\n')
   // A node that is switched off receives the key later through the cluster file system, so it does not block this step.
-  if (reached.length === 0 || failures.some(({ code }) => code !== 'unreachable')) return failed(reasons, 'unavailable')
-  session.dialogue.say('good', `The watchdog can log in to ${list(reached)}.`)
+  if (reachableHosts.length === 0 || failures.some(({ code }) => code !== 'unreachable'))
+    return attemptFailure(reasons, 'unavailable')
+  session.dialogue.say('good', `The watchdog can log in to ${formatList(reachableHosts)}.`)
   if (failures.length > 0) session.dialogue.say('warning', reasons)
   return { ok: true }
 }

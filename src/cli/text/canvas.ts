@@ -1,10 +1,10 @@
-import { type Paint, painter } from './paint.ts'
+import { createPainter, type Paint } from './paint.ts'
 
 /** The colours and size available for rendering. A width or height that is 0 or missing means unlimited. */
 export type Canvas = { readonly paint: Paint; readonly columns: number; readonly rows?: number }
 
-export function canvasOf(terminal: { readonly colour: boolean; columns(): number; rows(): number }): Canvas {
-  return { paint: painter(terminal.colour), columns: terminal.columns(), rows: terminal.rows() }
+export function createCanvas(terminal: { readonly colour: boolean; columns(): number; rows(): number }): Canvas {
+  return { paint: createPainter(terminal.colour), columns: terminal.columns(), rows: terminal.rows() }
 }
 
 /**

@@ -1,4 +1,4 @@
-import { widthOf, wrap } from '../../core/layout.ts'
+import { displayWidth, wrap } from '../../core/layout.ts'
 
 /**
  * Help texts are wrapped at 120 columns in the source, so a line of at least this length is assumed to continue on the
@@ -9,16 +9,16 @@ const MIN_WRAPPED_LINE_LENGTH = 90
 /** Reflows a help text for the terminal. Paragraphs are rewrapped, and examples keep their own lines. */
 export function reflowHelpText(text: string, columns: number): string {
   const lines: string[] = []
-  let goesOn = false
+  let isContinuation = false
   for (const line of text.split('\n')) {
     const isProse = /^\S/.test(line)
-    if (goesOn && isProse) lines.push(`${lines.pop()} ${line}`)
+    if (isContinuation && isProse) lines.push(`${lines.pop()} ${line}`)
     else lines.push(line)
-    goesOn = isProse && line.length >= MIN_WRAPPED_LINE_LENGTH
+    isContinuation = isProse && line.length >= MIN_WRAPPED_LINE_LENGTH
   }
   return lines
     .map((line) =>
-      EXAMPLE_COMMAND_PATTERN.test(line) ? wrapCommand(line, columns) : wrap(line, columns, indentOf(line)),
+      EXAMPLE_COMMAND_PATTERN.test(line) ? wrapCommand(line, columns) : wrap(line, columns, getHangingIndent(line)),
     )
     .join('\n')
 }
@@ -30,14 +30,14 @@ const NO_BREAK_SPACE = '\u00a0'
 
 /** Wraps a command with shell line continuations so that it can be copied. Quoted strings are never split. */
 function wrapCommand(line: string, columns: number): string {
-  if (widthOf(line) <= columns) return line
-  const whole = line.replaceAll(QUOTED_STRING_PATTERN, (quoted) => quoted.replaceAll(' ', NO_BREAK_SPACE))
-  return wrap(whole, columns === 0 ? 0 : columns - 2, '    ')
+  if (displayWidth(line) <= columns) return line
+  const protectedLine = line.replaceAll(QUOTED_STRING_PATTERN, (quoted) => quoted.replaceAll(' ', NO_BREAK_SPACE))
+  return wrap(protectedLine, columns === 0 ? 0 : columns - 2, '    ')
     .replaceAll('\n', ' \\\n')
     .replaceAll(NO_BREAK_SPACE, ' ')
 }
 
-function indentOf(line: string): string {
-  const lead = /^ */.exec(line)?.[0] ?? ''
-  return lead === '' ? '' : `${lead}  `
+function getHangingIndent(line: string): string {
+  const leadingSpaces = /^ */.exec(line)?.[0] ?? ''
+  return leadingSpaces === '' ? '' : `${leadingSpaces}  `
 }

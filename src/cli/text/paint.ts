@@ -1,7 +1,7 @@
 import { randomInt } from 'node:crypto'
-import { escapeInvisible } from '../../core/visible.ts'
+import { escapeInvisible } from '../../core/escape.ts'
 
-export { sanitizeLine } from '../../core/visible.ts'
+export { sanitizeLine } from '../../core/escape.ts'
 
 const ANSI_STYLE_CODES = { bold: 1, dim: 2, red: 31, green: 32, yellow: 33, magenta: 35, cyan: 36 } as const
 export type Style = keyof typeof ANSI_STYLE_CODES
@@ -13,21 +13,21 @@ export type Paint = (style: Style | undefined, text: string) => string
  * untrusted text.
  */
 const COLOUR_NONCE = randomInt(1_000_000_000, 10_000_000_000)
-const OWN_COLOUR_PATTERN = new RegExp(`\\u001b\\[${COLOUR_NONCE};(\\d+)m`)
+const TRUSTED_COLOUR_PATTERN = new RegExp(`\\u001b\\[${COLOUR_NONCE};(\\d+)m`)
 
-const ownColourCode = (code: number) => `\u001b[${COLOUR_NONCE};${code}m`
+const trustedColourCode = (code: number) => `\u001b[${COLOUR_NONCE};${code}m`
 
-export function painter(colour: boolean): Paint {
+export function createPainter(colour: boolean): Paint {
   return (style, text) =>
     colour && style !== undefined && text !== ''
-      ? `${ownColourCode(ANSI_STYLE_CODES[style])}${text}${ownColourCode(0)}`
+      ? `${trustedColourCode(ANSI_STYLE_CODES[style])}${text}${trustedColourCode(0)}`
       : text
 }
 
 /** Makes text safe for a terminal. Our own colour codes are kept, and all other control characters are made visible. */
 export function sanitizeForTerminal(text: string): string {
   // The parts at odd indexes are colour codes.
-  const parts = text.split(OWN_COLOUR_PATTERN)
+  const parts = text.split(TRUSTED_COLOUR_PATTERN)
   return parts.map((part, index) => (index % 2 === 1 ? `\u001b[${part}m` : escapeInvisible(part))).join('')
 }
 

@@ -1,18 +1,18 @@
 import { expect, it } from 'vitest'
-import { painter } from './paint.ts'
-import { table } from './table.ts'
+import { createPainter } from './paint.ts'
+import { renderTable } from './table.ts'
 
 const COLUMNS = [
   { title: 'NODE' },
   { title: 'VERSION', spare: 2 },
   { title: 'ROOT', right: true, spare: 1 },
-  { title: 'REMARKS', prose: true },
+  { title: 'REMARKS', isFreeText: true },
 ]
 const ROWS = [
   ['pve1', '9.2.11', '12 %', ''],
   ['pve2', '9.2.11', { text: '96 %', style: 'red' as const }, 'reboot required; 12 updates wait for it'],
 ]
-const at = (columns: number) => table(COLUMNS, ROWS, { paint: painter(false), columns })
+const at = (columns: number) => renderTable(COLUMNS, ROWS, { paint: createPainter(false), columns })
 
 it('a table that fits is rendered unchanged', () => {
   expect(at(0)).toEqual(at(80))
@@ -44,6 +44,6 @@ it('a narrow table drops optional columns but still shows their problems', () =>
 
 it('a table may have more rows than a call can have arguments', () => {
   const rows = Array.from({ length: 130_000 }, (_, index) => [`${index}`, 'on'])
-  const lines = table([{ title: 'NO' }, { title: 'STATE' }], rows, { paint: painter(false), columns: 80 })
+  const lines = renderTable([{ title: 'NO' }, { title: 'STATE' }], rows, { paint: createPainter(false), columns: 80 })
   expect([lines.length, lines[1], lines.at(-1)]).toEqual([130_001, '0       on', '129999  on'])
 })

@@ -1,5 +1,5 @@
-import { widthOf, wrap } from '../../core/layout.ts'
-import { largest } from '../../core/long-lists.ts'
+import { maxValue } from '../../core/large-arrays.ts'
+import { displayWidth, wrap } from '../../core/layout.ts'
 import type { Canvas } from './canvas.ts'
 import { type Paint, type Style, sanitizeLine } from './paint.ts'
 
@@ -10,7 +10,7 @@ export type Column = {
   readonly title: string
   readonly right?: boolean
   /** Marks a column of free text, which is wrapped in place or moved below its row. */
-  readonly prose?: boolean
+  readonly isFreeText?: boolean
   /**
    * Allows the column to be dropped if the table is too wide. Columns with higher values are dropped first, and their
    * red or yellow cells are shown below the row instead.
@@ -29,96 +29,102 @@ type VisibleColumn = { readonly index: number; readonly width: number }
  * Renders a table with aligned columns that fits the terminal width, omitting empty columns. If `canvas` is just a
  * colouring function, the width is unlimited.
  */
-export function table(
+export function renderTable(
   columns: readonly Column[],
   rows: readonly (readonly Cell[])[],
   canvas: Canvas | Paint,
 ): string[] {
-  return tableRows(columns, rows, canvas).flat()
+  return renderTableRows(columns, rows, canvas).flat()
 }
 
-/** Renders a table like `table`, but groups the lines by row. The first group is the header. */
-export function tableRows(
+/** Renders a table like `renderTable`, but groups the lines by row. The first group is the header. */
+export function renderTableRows(
   columns: readonly Column[],
   rows: readonly (readonly Cell[])[],
   canvas: Canvas | Paint,
 ): string[][] {
-  const { paint, columns: room } = typeof canvas === 'function' ? { paint: canvas, columns: 0 } : canvas
-  const used = columns.flatMap((column, index): VisibleColumn[] => {
-    const widths = rows.map((row) => widthOf(cellText(row[index])))
-    return widths.some((width) => width > 0) ? [{ index, width: largest(widths, widthOf(column.title)) }] : []
+  const { paint, columns: maxWidth } = typeof canvas === 'function' ? { paint: canvas, columns: 0 } : canvas
+  const nonEmptyColumns = columns.flatMap((column, index): VisibleColumn[] => {
+    const widths = rows.map((row) => displayWidth(cellText(row[index])))
+    return widths.some((width) => width > 0) ? [{ index, width: maxValue(widths, displayWidth(column.title)) }] : []
   })
-  const { shown, below } = chooseVisibleColumns(columns, used, room)
+  const { shown, below } = chooseVisibleColumns(columns, nonEmptyColumns, maxWidth)
   const titles = shown.map(({ index }) => ({ text: columns[index]?.title ?? '', style: 'bold' as const }))
   return [
     [formatRowLine(columns, shown, titles, paint)],
     ...rows.map((row) => {
       const cells = shown.map(({ index }) => row[index])
-      return [...rowLines(columns, shown, cells, paint), ...overflowLines(columns, below, row, paint, room)]
+      return [...rowLines(columns, shown, cells, paint), ...overflowLines(columns, below, row, paint, maxWidth)]
     }),
   ]
 }
 
-const totalWidth = (shown: readonly VisibleColumn[]) =>
-  shown.reduce((sum, { width }) => sum + width, COLUMN_GAP.length * Math.max(0, shown.length - 1))
+const totalWidth = (visibleColumns: readonly VisibleColumn[]) =>
+  visibleColumns.reduce((sum, { width }) => sum + width, COLUMN_GAP.length * Math.max(0, visibleColumns.length - 1))
 
 /**
  * Chooses the columns to show. Free text is wrapped or moved below its row first, since no information is lost that
  * way. Then optional columns are dropped.
  */
-function chooseVisibleColumns(columns: readonly Column[], used: readonly VisibleColumn[], room: number) {
-  if (room === 0 || totalWidth(used) <= room) return { shown: used, below: [] }
-  const last = used.at(-1)
-  const isProse = ({ index }: VisibleColumn) => columns[index]?.prose === true
-  const bare = used.filter((each) => !isProse(each))
-  const free = room - totalWidth(bare) - COLUMN_GAP.length
-  if (last !== undefined && isProse(last) && used.length - bare.length === 1 && free >= MIN_PROSE_WIDTH) {
-    return { shown: [...bare, { ...last, width: free }], below: [] }
+function chooseVisibleColumns(columns: readonly Column[], nonEmptyColumns: readonly VisibleColumn[], maxWidth: number) {
+  if (maxWidth === 0 || totalWidth(nonEmptyColumns) <= maxWidth) return { shown: nonEmptyColumns, below: [] }
+  const last = nonEmptyColumns.at(-1)
+  const isProse = ({ index }: VisibleColumn) => columns[index]?.isFreeText === true
+  const fixedColumns = nonEmptyColumns.filter((column) => !isProse(column))
+  const remainingWidth = maxWidth - totalWidth(fixedColumns) - COLUMN_GAP.length
+  if (
+    last !== undefined &&
+    isProse(last) &&
+    nonEmptyColumns.length - fixedColumns.length === 1 &&
+    remainingWidth >= MIN_PROSE_WIDTH
+  ) {
+    return { shown: [...fixedColumns, { ...last, width: remainingWidth }], below: [] }
   }
-  let shown = bare
-  while (totalWidth(shown) > room) {
-    const spared = shown.reduce<VisibleColumn | undefined>((max, each) => {
-      const [own = 0, before = 0] = [columns[each.index]?.spare, max && columns[max.index]?.spare]
-      return own > before ? each : max
+  let shown = fixedColumns
+  while (totalWidth(shown) > maxWidth) {
+    const columnToDrop = shown.reduce<VisibleColumn | undefined>((max, column) => {
+      const [dropPriority = 0, maxPriority = 0] = [columns[column.index]?.spare, max && columns[max.index]?.spare]
+      return dropPriority > maxPriority ? column : max
     }, undefined)
-    if (spared === undefined) break
-    shown = shown.filter((each) => each !== spared)
+    if (columnToDrop === undefined) break
+    shown = shown.filter((column) => column !== columnToDrop)
   }
-  return { shown, below: used.filter(({ index }) => !shown.some((each) => each.index === index)) }
+  return { shown, below: nonEmptyColumns.filter(({ index }) => !shown.some((column) => column.index === index)) }
 }
 
 /** Renders one row, which takes several lines if the text in its last cell is wrapped. */
 function rowLines(
   columns: readonly Column[],
-  shown: readonly VisibleColumn[],
+  visibleColumns: readonly VisibleColumn[],
   cells: readonly (Cell | undefined)[],
   paint: Paint,
 ): string[] {
-  const last = shown.at(-1)
+  const last = visibleColumns.at(-1)
   const cell = cells.at(-1)
-  if (last === undefined || widthOf(cellText(cell)) <= last.width) return [formatRowLine(columns, shown, cells, paint)]
-  const [first = '', ...more] = wrap(cellText(cell), last.width, '').split('\n')
+  if (last === undefined || displayWidth(cellText(cell)) <= last.width)
+    return [formatRowLine(columns, visibleColumns, cells, paint)]
+  const [first = '', ...remainingLines] = wrap(cellText(cell), last.width, '').split('\n')
   const style = typeof cell === 'object' ? cell.style : undefined
-  const indent = ' '.repeat(totalWidth(shown) - last.width)
+  const indent = ' '.repeat(totalWidth(visibleColumns) - last.width)
   return [
-    formatRowLine(columns, shown, [...cells.slice(0, -1), { text: first, style }], paint),
-    ...more.map((text) => indent + paint(style, text)),
+    formatRowLine(columns, visibleColumns, [...cells.slice(0, -1), { text: first, style }], paint),
+    ...remainingLines.map((text) => indent + paint(style, text)),
   ]
 }
 
 function formatRowLine(
   columns: readonly Column[],
-  shown: readonly VisibleColumn[],
+  visibleColumns: readonly VisibleColumn[],
   cells: readonly (Cell | undefined)[],
   paint: Paint,
 ): string {
-  return shown
-    .map(({ index, width }, place) => {
-      const cell = cells[place]
+  return visibleColumns
+    .map(({ index, width }, position) => {
+      const cell = cells[position]
       const text = cellText(cell)
-      const space = ' '.repeat(Math.max(0, width - widthOf(text)))
+      const padding = ' '.repeat(Math.max(0, width - displayWidth(text)))
       const painted = paint(typeof cell === 'object' ? cell.style : undefined, text)
-      return columns[index]?.right === true ? space + painted : painted + space
+      return columns[index]?.right === true ? padding + painted : painted + padding
     })
     .join(COLUMN_GAP)
     .trimEnd()
@@ -127,20 +133,20 @@ function formatRowLine(
 /** Renders the cells that did not fit into the row: all free text, and other cells only if they are red or yellow. */
 function overflowLines(
   columns: readonly Column[],
-  below: readonly VisibleColumn[],
+  overflowColumns: readonly VisibleColumn[],
   row: readonly Cell[],
   paint: Paint,
-  room: number,
+  maxWidth: number,
 ): string[] {
-  const parts = below.flatMap(({ index }) => {
+  const parts = overflowColumns.flatMap(({ index }) => {
     const cell = row[index]
     const text = cellText(cell)
     const style = typeof cell === 'object' ? cell.style : undefined
-    const { title = '', prose = false } = columns[index] ?? {}
-    const isShown = text !== '' && (prose || style === 'red' || style === 'yellow')
-    return isShown ? [paint(style, prose ? text : `${title}: ${text}`)] : []
+    const { title = '', isFreeText = false } = columns[index] ?? {}
+    const isShown = text !== '' && (isFreeText || style === 'red' || style === 'yellow')
+    return isShown ? [paint(style, isFreeText ? text : `${title}: ${text}`)] : []
   })
-  return parts.length === 0 ? [] : wrap(OVERFLOW_INDENT + parts.join('; '), room, OVERFLOW_INDENT).split('\n')
+  return parts.length === 0 ? [] : wrap(OVERFLOW_INDENT + parts.join('; '), maxWidth, OVERFLOW_INDENT).split('\n')
 }
 
 function cellText(cell: Cell | undefined): string {

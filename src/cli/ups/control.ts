@@ -1,55 +1,64 @@
-import { forcedShutdownWarning } from '../../api/words/actions.ts'
-import { NO_UPS } from '../../api/words/ups.ts'
+import { formatForcedShutdownWarning } from '../../api/text/actions.ts'
+import { NO_UPS_MESSAGE } from '../../api/text/ups.ts'
 import type { Result } from '../../core/result.ts'
 import { type Cli, fail } from '../cli.ts'
 import type { Client, CliFailure } from '../client.ts'
 import { confirm } from '../confirm.ts'
 import type { Exit } from '../exit-codes.ts'
 
-export type TestOptions = { readonly deep?: boolean; readonly stop?: boolean; readonly yes?: boolean }
+export type BatteryTestOptions = { readonly deep?: boolean; readonly stop?: boolean; readonly yes?: boolean }
 
 /** The UPS driver can be slow to confirm a command. */
-const TIMEOUT_MS = 40_000
+const COMMAND_TIMEOUT_MS = 40_000
 const DEEP_TEST_WARNING =
   'A deep test drains the battery until it is low. Some UPSes report the test as a power failure, which would start shutting down the cluster. Reduce the load first if you can.'
 
 /** Implements `ups test`, which starts or stops a battery test with a command that the UPS supports. */
-export async function testBattery(cli: Cli, ups: string | undefined, options: TestOptions): Promise<Exit> {
-  const { clientOf } = await import('../client.ts')
-  const found = await clientOf(cli)
+export async function testBattery(cli: Cli, ups: string | undefined, options: BatteryTestOptions): Promise<Exit> {
+  const { resolveClient } = await import('../client.ts')
+  const found = await resolveClient(cli)
   if (!found.ok) return fail(cli, found)
-  const which = await selectUps(found.client, ups)
-  if (!which.ok) return fail(cli, which)
-  const listed = await found.client.call('upsCommands', { query: { ups: which.name }, timeoutMs: TIMEOUT_MS })
-  if (!listed.ok) return fail(cli, listed)
-  if (!listed.value.ok) return fail(cli, { exit: 'no', sentence: listed.value.sentence })
-  const command = chooseTestCommand(listed.value.commands, options)
+  const unit = await selectUps(found.client, ups)
+  if (!unit.ok) return fail(cli, unit)
+  const commandsReply = await found.client.call('upsCommands', {
+    query: { ups: unit.name },
+    timeoutMs: COMMAND_TIMEOUT_MS,
+  })
+  if (!commandsReply.ok) return fail(cli, commandsReply)
+  if (!commandsReply.value.ok) return fail(cli, { exit: 'no', sentence: commandsReply.value.sentence })
+  const command = chooseTestCommand(commandsReply.value.commands, options)
   if (command === undefined) {
-    const tests = listed.value.commands.filter((name) => name.startsWith('test.'))
-    const knows = tests.length === 0 ? 'it has no battery tests' : `it supports ${tests.join(', ')}`
-    return fail(cli, { exit: 'no', sentence: `UPS ${which.name} does not support this test: ${knows}.` })
+    const tests = commandsReply.value.commands.filter((name) => name.startsWith('test.'))
+    const supportedText = tests.length === 0 ? 'it has no battery tests' : `it supports ${tests.join(', ')}`
+    return fail(cli, { exit: 'no', sentence: `UPS ${unit.name} does not support this test: ${supportedText}.` })
   }
   const isDeep = options.deep === true && options.stop !== true
-  const agreed = isDeep ? await confirm(cli, DEEP_TEST_WARNING, options.yes === true) : { ok: true as const }
-  if (!agreed.ok) return fail(cli, agreed)
-  const done = await found.client.call('upsCommand', { body: { ups: which.name, command }, timeoutMs: TIMEOUT_MS })
-  if (!done.ok) return fail(cli, done)
-  if (!done.value.ok) return fail(cli, { exit: 'no', sentence: done.value.sentence })
+  const confirmation = isDeep ? await confirm(cli, DEEP_TEST_WARNING, options.yes === true) : { ok: true as const }
+  if (!confirmation.ok) return fail(cli, confirmation)
+  const reply = await found.client.call('upsCommand', {
+    body: { ups: unit.name, command },
+    timeoutMs: COMMAND_TIMEOUT_MS,
+  })
+  if (!reply.ok) return fail(cli, reply)
+  if (!reply.value.ok) return fail(cli, { exit: 'no', sentence: reply.value.sentence })
   cli.terminal.out(
-    `${done.value.sentence} The result will appear in \`ups status\`, and the UpsTestFailed alert will fire if the test fails.`,
+    `${reply.value.sentence} The result will appear in \`ups status\`, and the UpsTestFailed alert will fire if the test fails.`,
   )
   return 'ok'
 }
 
 /** Chooses the test command. Some UPSes have only a generic test instead of a quick one. */
-function chooseTestCommand(known: readonly string[], { deep, stop }: TestOptions): string | undefined {
-  const wanted =
+function chooseTestCommand(
+  supportedCommands: readonly string[],
+  { deep, stop }: BatteryTestOptions,
+): string | undefined {
+  const candidates =
     stop === true
       ? ['test.battery.stop']
       : deep === true
         ? ['test.battery.start.deep']
         : ['test.battery.start.quick', 'test.battery.start']
-  return wanted.find((name) => known.includes(name))
+  return candidates.find((name) => supportedCommands.includes(name))
 }
 
 /** Implements `ups set`, which changes a variable of a UPS. */
@@ -59,13 +68,13 @@ export async function setUpsVariable(
   value: string,
   options: { readonly ups?: string },
 ): Promise<Exit> {
-  const { clientOf } = await import('../client.ts')
-  const found = await clientOf(cli)
+  const { resolveClient } = await import('../client.ts')
+  const found = await resolveClient(cli)
   if (!found.ok) return fail(cli, found)
-  const which = await selectUps(found.client, options.ups)
-  if (!which.ok) return fail(cli, which)
-  const body = { ups: which.name, variable, value }
-  const reply = await found.client.call('upsSet', { body, timeoutMs: TIMEOUT_MS })
+  const unit = await selectUps(found.client, options.ups)
+  if (!unit.ok) return fail(cli, unit)
+  const body = { ups: unit.name, variable, value }
+  const reply = await found.client.call('upsSet', { body, timeoutMs: COMMAND_TIMEOUT_MS })
   if (!reply.ok) return fail(cli, reply)
   if (!reply.value.ok) return fail(cli, { exit: 'no', sentence: reply.value.sentence })
   cli.terminal.out(reply.value.sentence)
@@ -78,14 +87,14 @@ export async function forceUpsShutdown(
   ups: string | undefined,
   options: { readonly yes?: boolean },
 ): Promise<Exit> {
-  const { clientOf } = await import('../client.ts')
-  const found = await clientOf(cli)
+  const { resolveClient } = await import('../client.ts')
+  const found = await resolveClient(cli)
   if (!found.ok) return fail(cli, found)
-  const which = await selectUps(found.client, ups)
-  if (!which.ok) return fail(cli, which)
-  const agreed = await confirm(cli, forcedShutdownWarning(which.name), options.yes === true)
-  if (!agreed.ok) return fail(cli, agreed)
-  const reply = await found.client.call('upsForce', { body: { ups: which.name }, timeoutMs: TIMEOUT_MS })
+  const unit = await selectUps(found.client, ups)
+  if (!unit.ok) return fail(cli, unit)
+  const confirmation = await confirm(cli, formatForcedShutdownWarning(unit.name), options.yes === true)
+  if (!confirmation.ok) return fail(cli, confirmation)
+  const reply = await found.client.call('upsForce', { body: { ups: unit.name }, timeoutMs: COMMAND_TIMEOUT_MS })
   if (!reply.ok) return fail(cli, reply)
   if (!reply.value.ok) return fail(cli, { exit: 'no', sentence: reply.value.sentence })
   cli.terminal.out(reply.value.sentence)
@@ -97,7 +106,7 @@ async function selectUps(client: Client, ups: string | undefined): Promise<Resul
   const reply = await client.call('ups')
   if (!reply.ok) return reply
   const names = reply.value.units.map(({ name }) => name)
-  if (names.length === 0) return { ok: false, exit: 'no', sentence: NO_UPS }
+  if (names.length === 0) return { ok: false, exit: 'no', sentence: NO_UPS_MESSAGE }
   const name = ups ?? (names.length === 1 ? names[0] : undefined)
   if (name !== undefined && names.includes(name)) return { ok: true, name }
   const sentence = ups === undefined ? 'Specify a UPS.' : `There is no UPS named ${ups}.`

@@ -1,14 +1,14 @@
-export const HOOK_PATH = '/hooks/alertmanager'
+export const ALERTMANAGER_HOOK_PATH = '/hooks/alertmanager'
 
 /** Matches host names on private networks, where servers rarely redirect to HTTPS. */
-const PRIVATE_HOST_NAME =
+const PRIVATE_HOST_PATTERN =
   /(?:^[^.]+|\.(?:local|lan|home|internal|intranet|localdomain|home\.arpa|svc|cluster\.local|test|localhost))$/i
-const IP_ADDRESS = /^(?:\d+\.\d+\.\d+\.\d+|\[.*\])$/
-const LOAD_BALANCER_NAME =
+const IP_ADDRESS_PATTERN = /^(?:\d+\.\d+\.\d+\.\d+|\[.*\])$/
+const LOAD_BALANCER_PATTERN =
   /(?:^|[.-])(?:lb|vip|haproxy|proxy|ha|balancer|loadbalancer|ingress|gateway|gw|virtual)\d*(?:[.-]|$)/i
 
 /** Returns a URL that is safe to print. The user, path and query are removed because they may contain a token. */
-export function redactedUrl(url: string): string {
+export function redactUrl(url: string): string {
   if (!URL.canParse(url)) return 'its address'
   const { protocol, host, pathname } = new URL(url)
   return `${protocol}//${host}${isRelayHookUrl(url) ? pathname : pathname === '/' ? '' : '/...'}`
@@ -16,26 +16,26 @@ export function redactedUrl(url: string): string {
 
 /** Reports whether the URL has the path of a relay's Alertmanager hook. */
 export function isRelayHookUrl(url: string): boolean {
-  return URL.canParse(url) && new URL(url).pathname.replace(/\/+$/, '').endsWith(HOOK_PATH)
+  return URL.canParse(url) && new URL(url).pathname.replace(/\/+$/, '').endsWith(ALERTMANAGER_HOOK_PATH)
 }
 
-export function hostOf(url: string): string {
+export function getUrlHost(url: string): string {
   return URL.canParse(url) ? new URL(url).host : ''
 }
 
 /** Guesses from the host name whether the URL points to a load balancer. */
 export function looksLikeLoadBalancer(url: string): boolean {
-  return URL.canParse(url) && LOAD_BALANCER_NAME.test(new URL(url).hostname)
+  return URL.canParse(url) && LOAD_BALANCER_PATTERN.test(new URL(url).hostname)
 }
 
 /** Returns why a POST to the URL is likely to be redirected, or undefined if nothing suggests a redirect. */
 export function likelyRedirectReason(url: string): string | undefined {
   const { protocol, hostname, port, pathname } = new URL(url)
-  const outside = !IP_ADDRESS.test(hostname) && !PRIVATE_HOST_NAME.test(hostname)
+  const isPublicHost = !IP_ADDRESS_PATTERN.test(hostname) && !PRIVATE_HOST_PATTERN.test(hostname)
   // `port` is empty if it is the default port of the scheme.
   if (protocol === 'http:' && port === '443') return 'it uses http with the https port'
   if (protocol === 'https:' && port === '80') return 'it uses https with the http port'
-  if (protocol === 'http:' && port === '' && outside)
+  if (protocol === 'http:' && port === '' && isPublicHost)
     return 'it uses http, which public servers usually redirect to https'
   if (pathname === '/') return 'it has no path, and servers often redirect requests for /'
   if (pathname.endsWith('/') && isRelayHookUrl(url))
@@ -44,10 +44,10 @@ export function likelyRedirectReason(url: string): string | undefined {
 }
 
 /** Appends the hook path to a relay URL that has no path. */
-export function relayHookUrl(relay: string): string {
+export function buildRelayHookUrl(relay: string): string {
   if (!URL.canParse(relay)) return relay
   const url = new URL(relay)
-  if (url.pathname === '/' || url.pathname === '') url.pathname = HOOK_PATH
+  if (url.pathname === '/' || url.pathname === '') url.pathname = ALERTMANAGER_HOOK_PATH
   return url.href
 }
 
@@ -61,7 +61,7 @@ const ALERTMANAGER_API: IncompatibleService = {
     'Use the URL of the service that delivers the notifications. Alertmanager’s own address belongs in prometheus.yml.',
 }
 
-const incompatibleService = (what: string, remedy: string): IncompatibleService => ({
+const createIncompatibleService = (what: string, remedy: string): IncompatibleService => ({
   what,
   answer: 'That service does not accept Alertmanager’s payload format',
   remedy,
@@ -81,19 +81,22 @@ const INCOMPATIBLE_SERVICES: readonly (readonly [address: RegExp, deaf: Incompat
   [/^[^/]*:9093\/*(?:-\/(?:healthy|ready|reload)\/*)?$/, ALERTMANAGER_API],
   [
     /^[^/]*:9090\/(?:.*\/)?(?:api\/v1\/.*)?$/,
-    incompatibleService('Prometheus', 'Use the URL of the service that delivers the notifications.'),
+    createIncompatibleService('Prometheus', 'Use the URL of the service that delivers the notifications.'),
   ],
   [
     /^(?:\w+\.)?discord(?:app)?\.com\/api\/(?:v\d+\/)?webhooks\//,
-    incompatibleService('a Discord webhook', 'Use `discord_configs`, or post to proxmox-watchdog.'),
+    createIncompatibleService('a Discord webhook', 'Use `discord_configs`, or post to proxmox-watchdog.'),
   ],
-  [/^hooks\.slack(?:-gov)?\.com\/services\//, incompatibleService('a Slack webhook', 'Use `slack_configs`.')],
+  [/^hooks\.slack(?:-gov)?\.com\/services\//, createIncompatibleService('a Slack webhook', 'Use `slack_configs`.')],
   [
     /^[^/]*\.webhook\.office\.com\//,
-    incompatibleService('a Microsoft Teams webhook', 'Use `msteams_configs` (0.26) or `msteamsv2_configs` (0.28).'),
+    createIncompatibleService(
+      'a Microsoft Teams webhook',
+      'Use `msteams_configs` (0.26) or `msteamsv2_configs` (0.28).',
+    ),
   ],
-  [/^api\.telegram\.org\//, incompatibleService('the Telegram API', 'Use `telegram_configs`.')],
-  [/^api\.pushover\.net\//, incompatibleService('the Pushover API', 'Use `pushover_configs`.')],
+  [/^api\.telegram\.org\//, createIncompatibleService('the Telegram API', 'Use `telegram_configs`.')],
+  [/^api\.pushover\.net\//, createIncompatibleService('the Pushover API', 'Use `pushover_configs`.')],
 ]
 
 export function findIncompatibleService(url: string): IncompatibleService | undefined {

@@ -1,5 +1,5 @@
 import { checkCriticalDelivery, checkInhibitScope } from './checks/critical.ts'
-import { checkDeadManInhibition, checkDeadMansSwitch } from './checks/dead-man.ts'
+import { checkDeadManInhibition, checkDeadMansSwitch } from './checks/dead-mans-switch.ts'
 import { checkReceivers, checkRouteReceivers } from './checks/receivers.ts'
 import { checkRelayRedundancy } from './checks/relays.ts'
 import { checkRepeatInterval, checkRootRoute, checkTimeIntervals, checkUnreachableRoutes } from './checks/structure.ts'
@@ -13,7 +13,7 @@ import {
   type Check,
   type CheckOptions,
   deadManLabels,
-  matchingRoutes,
+  findMatchingRoutes,
   SAMPLE_CRITICAL_LABELS,
 } from './model.ts'
 import { effectiveRepeatIntervalMs } from './routes.ts'
@@ -56,8 +56,8 @@ export function checkAlertmanager(source: YamlSource, options: CheckOptions): Al
   for (const check of CHECKS) findings.push(...check(model))
   return {
     findings: locateFindings(findings, source),
-    deadMan: destinationsOf(model, deadManLabels(options)),
-    critical: destinationsOf(model, SAMPLE_CRITICAL_LABELS),
+    deadMan: findDestinations(model, deadManLabels(options)),
+    critical: findDestinations(model, SAMPLE_CRITICAL_LABELS),
     model,
   }
 }
@@ -69,7 +69,7 @@ export function locateFindings(
 ): readonly FindingWithPosition[] {
   const seen = new Set<string>()
   return findings
-    .map((one): FindingWithPosition => ({ ...one, ...source.position(one.path, one.at) }))
+    .map((finding): FindingWithPosition => ({ ...finding, ...source.position(finding.path, finding.at) }))
     .filter(({ line, column, code, sentence }) => {
       const key = `${line}:${column} ${code} ${sentence}`
       return !seen.has(key) && seen.add(key)
@@ -77,11 +77,11 @@ export function locateFindings(
     .sort((a, b) => (a.line ?? 0) - (b.line ?? 0) || (a.column ?? 0) - (b.column ?? 0))
 }
 
-function destinationsOf(model: AlertmanagerModel, labels: Labels): readonly AlertDestination[] {
-  const { all, notifying } = matchingRoutes(model, labels)
+function findDestinations(model: AlertmanagerModel, labels: Labels): readonly AlertDestination[] {
+  const { all, notifyingRoutes } = findMatchingRoutes(model, labels)
   return all.map((route) => ({
     receiver: route.receiver,
-    tellsSomebody: notifying.includes(route),
+    tellsSomebody: notifyingRoutes.includes(route),
     everyMs: effectiveRepeatIntervalMs(route),
   }))
 }

@@ -1,16 +1,16 @@
 const UNITS_MS = { y: 31_536_000_000, w: 604_800_000, d: 86_400_000, h: 3_600_000, m: 60_000, s: 1_000, ms: 1 } as const
-const DURATION = /^(?:(\d+)y)?(?:(\d+)w)?(?:(\d+)d)?(?:(\d+)h)?(?:(\d+)m)?(?:(\d+)s)?(?:(\d+)ms)?$/
+const DURATION_PATTERN = /^(?:(\d+)y)?(?:(\d+)w)?(?:(\d+)d)?(?:(\d+)h)?(?:(\d+)m)?(?:(\d+)s)?(?:(\d+)ms)?$/
 
 /** The longest duration that fits in 63 bits of nanoseconds, about 292 years. */
-const MAX_MS = 9_223_372_036_854
+const MAX_DURATION_MS = 9_223_372_036_854
 
 /** Parses a Prometheus duration (`model.ParseDuration`) such as `1d12h`, `90s` or `0` into milliseconds. */
 export function parseDuration(text: string): number | undefined {
   if (text === '0') return 0
-  const found = DURATION.exec(text)
+  const found = DURATION_PATTERN.exec(text)
   if (text === '' || found === null) return undefined
   const ms = Object.values(UNITS_MS).reduce((sum, unit, index) => sum + Number(found[index + 1] ?? 0) * unit, 0)
-  return ms > MAX_MS ? undefined : ms
+  return ms > MAX_DURATION_MS ? undefined : ms
 }
 
 export function formatDuration(ms: number): string {

@@ -52,8 +52,8 @@ export class YamlEntry {
   }
 
   get(key: string): YamlEntry {
-    const own = this.isMap && Object.hasOwn(this.value as object, key)
-    return new YamlEntry(own ? (this.value as Record<string, unknown>)[key] : undefined, [...this.path, key])
+    const hasKey = this.isMap && Object.hasOwn(this.value as object, key)
+    return new YamlEntry(hasKey ? (this.value as Record<string, unknown>)[key] : undefined, [...this.path, key])
   }
 
   /** Returns the items of a list, or an empty array for any other value. */

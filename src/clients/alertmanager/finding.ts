@@ -65,12 +65,12 @@ export type AlertmanagerFinding = {
   readonly remedy: string
 }
 
-export function finding(
+export function buildConfigFinding(
   severity: FindingSeverity,
   code: FindingCode,
-  where: YamlEntry,
-  words: Pick<AlertmanagerFinding, 'sentence' | 'why' | 'remedy'>,
+  entry: YamlEntry,
+  text: Pick<AlertmanagerFinding, 'sentence' | 'why' | 'remedy'>,
   at: AlertmanagerFinding['at'] = 'value',
 ): AlertmanagerFinding {
-  return { code, severity, path: where.path, at, ...words }
+  return { code, severity, path: entry.path, at, ...text }
 }

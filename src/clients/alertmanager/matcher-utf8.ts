@@ -12,16 +12,22 @@ const ESCAPE_LETTERS: Readonly<Record<string, string>> = {
  * Parses matchers with arbitrary label names, such as `"dotted.name"="x"` (matcher/parse in Alertmanager 0.27). Returns
  * undefined if the text is invalid.
  */
-export function readUtf8Matchers(text: string): readonly RawMatcher[] | undefined {
-  const tokens = tokensOf(text)
+export function parseUtf8Matchers(text: string): readonly RawMatcher[] | undefined {
+  const tokens = tokenize(text)
   if (tokens === undefined) return undefined
   const inBraces = tokens[0] === '{'
   if (inBraces !== (tokens.length > 1 && tokens.at(-1) === '}')) return undefined
-  const inner = inBraces ? tokens.slice(1, -1) : tokens
+  const innerTokens = inBraces ? tokens.slice(1, -1) : tokens
   const matchers: RawMatcher[] = []
-  for (let at = 0; at < inner.length; at += 4) {
-    const [name, operator, value, comma = ','] = inner.slice(at, at + 4)
-    if (!isText(name) || !isText(value) || comma !== ',' || typeof operator !== 'object' || !('operator' in operator))
+  for (let index = 0; index < innerTokens.length; index += 4) {
+    const [name, operator, value, comma = ','] = innerTokens.slice(index, index + 4)
+    if (
+      !isTextToken(name) ||
+      !isTextToken(value) ||
+      comma !== ',' ||
+      typeof operator !== 'object' ||
+      !('operator' in operator)
+    )
       return undefined
     matchers.push({ name: name.text, operator: operator.operator, value: value.text })
   }
@@ -30,20 +36,20 @@ export function readUtf8Matchers(text: string): readonly RawMatcher[] | undefine
 
 type Token = string | { readonly text: string } | { readonly operator: Operator }
 
-function isText(token: Token | undefined): token is { readonly text: string } {
+function isTextToken(token: Token | undefined): token is { readonly text: string } {
   return typeof token === 'object' && 'text' in token
 }
 
-function tokensOf(source: string): Token[] | undefined {
+function tokenize(source: string): Token[] | undefined {
   const text = source.trimEnd()
   const tokens: Token[] = []
   TOKEN.lastIndex = 0
   while (TOKEN.lastIndex < text.length) {
     const found = TOKEN.exec(text)
     if (found === null) return undefined
-    const [, sign, operator, quoted, plain] = found
-    const value = quoted === undefined ? plain : unescapeGoString(quoted.slice(1, -1))
-    if (sign !== undefined) tokens.push(sign)
+    const [, punctuation, operator, quoted, unquoted] = found
+    const value = quoted === undefined ? unquoted : unescapeGoString(quoted.slice(1, -1))
+    if (punctuation !== undefined) tokens.push(punctuation)
     else if (operator !== undefined) tokens.push({ operator: operator as Operator })
     else if (value !== undefined) tokens.push({ text: value })
     else return undefined
@@ -52,13 +58,13 @@ function tokensOf(source: string): Token[] | undefined {
 }
 
 function unescapeGoString(text: string): string | undefined {
-  let isRight = true
+  let isValid = true
   const value = text.replace(ESCAPE, (_, letter, hex, octal, short, long) => {
     if (letter !== undefined) return ESCAPE_LETTERS[letter] as string
     const code = Number.parseInt(octal ?? hex ?? short ?? long ?? '', octal === undefined ? 16 : 8)
     if (code <= 0x10ffff) return String.fromCodePoint(code)
-    isRight = false
+    isValid = false
     return ''
   })
-  return isRight ? value : undefined
+  return isValid ? value : undefined
 }

@@ -1,18 +1,22 @@
 import type { Result } from '../../core/result.ts'
 import { compileGoRegExp } from './go/regexp.ts'
 import type { Labels, Matcher, Operator, RawMatcher } from './matcher-types.ts'
-import { readUtf8Matchers } from './matcher-utf8.ts'
+import { parseUtf8Matchers } from './matcher-utf8.ts'
 
 /** A parsed matcher. `since` is the first Alertmanager version that accepts it, if 0.25 does not. */
 export type ParsedMatcher = Result<{ matcher: Matcher; since?: string }>
 export type ParsedMatchers = Result<{ matchers: readonly Matcher[]; since?: string }>
 
 /** Go's `\s` matches only these whitespace characters. */
-const MATCHER = /^[\t\n\f\r ]*([a-zA-Z_:][a-zA-Z0-9_:]*)[\t\n\f\r ]*(=~|=|!=|!~)[\t\n\f\r ]*([\s\S]*?)[\t\n\f\r ]*$/
+const CLASSIC_MATCHER_PATTERN =
+  /^[\t\n\f\r ]*([a-zA-Z_:][a-zA-Z0-9_:]*)[\t\n\f\r ]*(=~|=|!=|!~)[\t\n\f\r ]*([\s\S]*?)[\t\n\f\r ]*$/
 
-export function matcher(name: string, operator: Operator, value: string): ParsedMatcher {
+export function compileMatcher(name: string, operator: Operator, value: string): ParsedMatcher {
   if (operator === '=' || operator === '!=') {
-    return { ok: true, matcher: { name, operator, value, test: (found) => (found === value) === (operator === '=') } }
+    return {
+      ok: true,
+      matcher: { name, operator, value, test: (labelValue) => (labelValue === value) === (operator === '=') },
+    }
   }
   const expression = compileGoRegExp(value)
   if (!expression.ok)
@@ -24,7 +28,7 @@ export function matcher(name: string, operator: Operator, value: string): Parsed
       name,
       operator,
       value,
-      test: test && ((found) => test(found) === (operator === '=~')),
+      test: test && ((labelValue) => test(labelValue) === (operator === '=~')),
     },
     since,
   }
@@ -42,20 +46,20 @@ export function allMatch(matchers: readonly Matcher[], labels: Labels): boolean 
 export function parseMatchers(text: string): ParsedMatchers {
   const classic = parseClassicMatchers(text)
   if (classic.ok) return compileMatchers(classic.matchers)
-  const newer = readUtf8Matchers(text)
-  if (newer === undefined) return classic
-  const made = compileMatchers(newer)
-  return made.ok ? { ...made, since: made.since ?? '0.27' } : made
+  const utf8Matchers = parseUtf8Matchers(text)
+  if (utf8Matchers === undefined) return classic
+  const compiled = compileMatchers(utf8Matchers)
+  return compiled.ok ? { ...compiled, since: compiled.since ?? '0.27' } : compiled
 }
 
 function compileMatchers(raw: readonly RawMatcher[]): ParsedMatchers {
   const matchers: Matcher[] = []
   let since: string | undefined
   for (const { name, operator, value } of raw) {
-    const made = matcher(name, operator, value)
-    if (!made.ok) return made
-    matchers.push(made.matcher)
-    since ??= made.since
+    const compiled = compileMatcher(name, operator, value)
+    if (!compiled.ok) return compiled
+    matchers.push(compiled.matcher)
+    since ??= compiled.since
   }
   return { ok: true, matchers, since }
 }
@@ -65,7 +69,7 @@ type RawMatchersResult = Result<{ matchers: readonly RawMatcher[] }>
 function parseClassicMatchers(text: string): RawMatchersResult {
   const matchers: RawMatcher[] = []
   for (const part of splitAtCommas(text.replace(/^\{/, '').replace(/\}$/, ''))) {
-    const [, name = '', operator, raw = ''] = MATCHER.exec(part) ?? []
+    const [, name = '', operator, raw = ''] = CLASSIC_MATCHER_PATTERN.exec(part) ?? []
     if (operator === undefined)
       return { ok: false, sentence: 'expected a label name, an operator and a value, such as severity="critical"' }
     const value = unquoteValue(raw)

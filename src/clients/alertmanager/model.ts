@@ -1,10 +1,10 @@
 import { YamlEntry, type YamlSource } from './entry.ts'
 import type { AlertmanagerFinding } from './finding.ts'
-import type { FindingCollector, VersionRequirement } from './grammar/notes.ts'
-import { validateGrammar, versionFindings } from './grammar/refusals.ts'
+import type { FindingCollector, VersionRequirement } from './grammar/finding-collector.ts'
+import { buildVersionFindings, validateGrammar } from './grammar/validate.ts'
 import type { Labels, Matcher } from './matcher-types.ts'
-import { matchersOf, parseLegacyMatchers } from './read-matchers.ts'
-import { type Receiver, receiversOf, type Webhook, webhooksOf } from './receivers.ts'
+import { parseLegacyMatchers, parseMatcherEntries } from './read-matchers.ts'
+import { collectWebhooks, parseReceivers, type Receiver, type Webhook } from './receivers.ts'
 import { buildRouteTree, matchRoutes, type Route } from './routes.ts'
 
 export type CheckOptions = {
@@ -21,7 +21,7 @@ export type AlertmanagerModel = {
   readonly route: Route
   readonly receivers: readonly Receiver[]
   readonly webhooks: readonly Webhook[]
-  readonly inhibitions: readonly Inhibition[]
+  readonly inhibitions: readonly InhibitRule[]
   /** The settings that require a newer Alertmanager. */
   readonly needs: readonly VersionRequirement[]
 }
@@ -35,12 +35,20 @@ export function buildModel(
   findings: AlertmanagerFinding[],
 ): AlertmanagerModel {
   const root = new YamlEntry(source.data)
-  const receivers = receiversOf(root)
-  const notes = validateGrammar(root)
-  const route = buildRouteTree(root.get('route'), notes)
-  const inhibitions = inhibitionsOf(root, notes)
-  findings.push(...notes.findings, ...versionFindings(notes.needs))
-  return { options, root, route, receivers, webhooks: webhooksOf(receivers, root), inhibitions, needs: notes.needs }
+  const receivers = parseReceivers(root)
+  const collector = validateGrammar(root)
+  const route = buildRouteTree(root.get('route'), collector)
+  const inhibitions = parseInhibitRules(root, collector)
+  findings.push(...collector.findings, ...buildVersionFindings(collector.needs))
+  return {
+    options,
+    root,
+    route,
+    receivers,
+    webhooks: collectWebhooks(receivers, root),
+    inhibitions,
+    needs: collector.needs,
+  }
 }
 
 /** Returns the labels that common rule files give the always-firing alert. */
@@ -53,25 +61,30 @@ export const SAMPLE_CRITICAL_LABELS: Labels = { alertname: 'AnyCriticalAlert', s
 /** A sample non-critical alert. */
 export const SAMPLE_WARNING_LABELS: Labels = { alertname: 'AnyOtherAlert', severity: 'warning' }
 
-export function integrationsOf({ receivers }: AlertmanagerModel, { receiver }: Route): Receiver['integrations'] {
+export function getRouteIntegrations({ receivers }: AlertmanagerModel, { receiver }: Route): Receiver['integrations'] {
   return receivers.find(({ name }) => name === receiver)?.integrations ?? []
 }
 
 /** Returns all routes that an alert takes, and the subset of them that actually send a notification. */
-export function matchingRoutes(
+export function findMatchingRoutes(
   model: AlertmanagerModel,
   labels: Labels,
-): { readonly all: readonly Route[]; readonly notifying: readonly Route[] } {
+): { readonly all: readonly Route[]; readonly notifyingRoutes: readonly Route[] } {
   const all = matchRoutes(model.route, labels)
-  return { all, notifying: all.filter((route) => integrationsOf(model, route).some(({ isDeaf }) => !isDeaf)) }
+  return {
+    all,
+    notifyingRoutes: all.filter((route) =>
+      getRouteIntegrations(model, route).some(({ rejectsNotifications }) => !rejectsNotifications),
+    ),
+  }
 }
 
 /** Returns the entry that sets a route's receiver, either in the route itself or in its nearest ancestor. */
-export function receiverEntry(route: Route, root: YamlEntry): YamlEntry {
+export function findReceiverEntry(route: Route, root: YamlEntry): YamlEntry {
   const keys = route.entry.path
   for (let length = keys.length; length >= 1; length -= 1) {
-    const above = keys.slice(0, length).reduce<YamlEntry>((entry, key) => childEntry(entry, key), root)
-    const receiver = above.get('receiver')
+    const ancestor = keys.slice(0, length).reduce<YamlEntry>((entry, key) => childEntry(entry, key), root)
+    const receiver = ancestor.get('receiver')
     if (receiver.text() !== undefined) return receiver
   }
   return route.entry
@@ -83,30 +96,34 @@ function childEntry(entry: YamlEntry, key: string | number): YamlEntry {
     : (entry.items()[key] ?? new YamlEntry(undefined, [...entry.path, key]))
 }
 
-type Inhibition = {
+type InhibitRule = {
   readonly entry: YamlEntry
   readonly source: readonly Matcher[]
   readonly target: readonly Matcher[]
   readonly equal: readonly string[]
 }
 
-function inhibitionsOf(root: YamlEntry, notes: FindingCollector): readonly Inhibition[] {
+function parseInhibitRules(root: YamlEntry, collector: FindingCollector): readonly InhibitRule[] {
   return root
     .get('inhibit_rules')
     .items()
     .filter(({ isMap }) => isMap)
     .map((entry) => ({
       entry,
-      source: inhibitMatchers(entry, 'source', notes),
-      target: inhibitMatchers(entry, 'target', notes),
+      source: parseInhibitMatchers(entry, 'source', collector),
+      target: parseInhibitMatchers(entry, 'target', collector),
       equal: entry.get('equal').stringItems(),
     }))
 }
 
-function inhibitMatchers(entry: YamlEntry, which: 'source' | 'target', notes: FindingCollector): readonly Matcher[] {
+function parseInhibitMatchers(
+  entry: YamlEntry,
+  side: 'source' | 'target',
+  collector: FindingCollector,
+): readonly Matcher[] {
   return [
-    ...parseLegacyMatchers(entry.get(`${which}_match`), '=', notes),
-    ...parseLegacyMatchers(entry.get(`${which}_match_re`), '=~', notes),
-    ...matchersOf(entry.get(`${which}_matchers`), notes),
+    ...parseLegacyMatchers(entry.get(`${side}_match`), '=', collector),
+    ...parseLegacyMatchers(entry.get(`${side}_match_re`), '=~', collector),
+    ...parseMatcherEntries(entry.get(`${side}_matchers`), collector),
   ]
 }

@@ -4,7 +4,7 @@ import { afterEach, describe, expect, it } from 'vitest'
 import { closedPort } from '../../../test/sockets/listeners.ts'
 import { YamlEntry } from './entry.ts'
 import { probeWebhooks } from './probe.ts'
-import { receiversOf, webhooksOf } from './receivers.ts'
+import { collectWebhooks, parseReceivers } from './receivers.ts'
 
 const never = new AbortController().signal
 const open: Server[] = []
@@ -32,7 +32,7 @@ async function serve(answer: (method: string) => { status: number; location?: st
 
 function probe(...configs: unknown[]) {
   const root = new YamlEntry({ receivers: [{ name: 'r', webhook_configs: configs }] })
-  return probeWebhooks(webhooksOf(receiversOf(root), root), never)
+  return probeWebhooks(collectWebhooks(parseReceivers(root), root), never)
 }
 
 describe('probing webhook URLs', () => {

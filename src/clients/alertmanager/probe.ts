@@ -1,11 +1,11 @@
 import { httpCall } from '../../io/http-client/call.ts'
-import { redactedUrl } from './address.ts'
-import { type AlertmanagerFinding, finding } from './finding.ts'
+import { redactUrl } from './address.ts'
+import { type AlertmanagerFinding, buildConfigFinding } from './finding.ts'
 import { type Webhook, webhookUrlEntry } from './receivers.ts'
 
 const PROBE_TIMEOUT_MS = 5_000
 /** These statuses mean that the server does not support HEAD. The probe then sends an empty POST. */
-const HEAD_UNSUPPORTED = new Set([405, 501])
+const HEAD_UNSUPPORTED_STATUSES = new Set([405, 501])
 
 /**
  * Sends a HEAD request to each webhook URL and reports redirects and URLs that are unreachable from this machine. It
@@ -18,14 +18,14 @@ export async function probeWebhooks(
   const found = await Promise.all(
     webhooks.map(async (hook) => {
       const { url } = hook
-      return url === undefined || !/^https?:\/\//i.test(url) ? undefined : await probe(hook, url, signal)
+      return url === undefined || !/^https?:\/\//i.test(url) ? undefined : await probeWebhook(hook, url, signal)
     }),
   )
-  return found.filter((one) => one !== undefined)
+  return found.filter((result) => result !== undefined)
 }
 
-async function probe(hook: Webhook, url: string, signal: AbortSignal): Promise<AlertmanagerFinding | undefined> {
-  const ask = (method: 'HEAD' | 'POST') =>
+async function probeWebhook(hook: Webhook, url: string, signal: AbortSignal): Promise<AlertmanagerFinding | undefined> {
+  const send = (method: 'HEAD' | 'POST') =>
     httpCall({
       url,
       method,
@@ -34,21 +34,22 @@ async function probe(hook: Webhook, url: string, signal: AbortSignal): Promise<A
       tls: { verify: false },
       body: method === 'POST' ? '' : undefined,
     })
-  let answer = await ask('HEAD')
-  if (answer.ok && HEAD_UNSUPPORTED.has(answer.status)) answer = await ask('POST')
-  if (!answer.ok) {
-    return finding('warning', 'url-unreachable', webhookUrlEntry(hook), {
-      sentence: `${redactedUrl(url)} is not reachable from this machine: ${answer.sentence}.`,
+  let response = await send('HEAD')
+  if (response.ok && HEAD_UNSUPPORTED_STATUSES.has(response.status)) response = await send('POST')
+  if (!response.ok) {
+    return buildConfigFinding('warning', 'url-unreachable', webhookUrlEntry(hook), {
+      sentence: `${redactUrl(url)} is not reachable from this machine: ${response.sentence}.`,
       why: 'If Alertmanager cannot reach this URL either, no notifications will be delivered.',
       remedy: 'Run this check on the machine that runs Alertmanager.',
     })
   }
-  if (answer.status < 300 || answer.status >= 400) return undefined
-  const { location } = answer.headers
-  const goal = typeof location === 'string' && URL.canParse(location, url) ? new URL(location, url).href : undefined
-  const { severity, why } = redirectConsequence(answer.status, goal !== undefined && followsRedirects(hook))
-  return finding(severity, 'url-redirects', webhookUrlEntry(hook), {
-    sentence: `${redactedUrl(url)} responds with a redirect (${answer.status})${goal === undefined ? '' : `, to ${redactedUrl(goal)}`}.`,
+  if (response.status < 300 || response.status >= 400) return undefined
+  const { location } = response.headers
+  const redirectUrl =
+    typeof location === 'string' && URL.canParse(location, url) ? new URL(location, url).href : undefined
+  const { severity, why } = describeRedirectEffect(response.status, redirectUrl !== undefined && followsRedirects(hook))
+  return buildConfigFinding(severity, 'url-redirects', webhookUrlEntry(hook), {
+    sentence: `${redactUrl(url)} responds with a redirect (${response.status})${redirectUrl === undefined ? '' : `, to ${redactUrl(redirectUrl)}`}.`,
     why,
     remedy: 'Use the final URL, and set follow_redirects: false.',
   })
@@ -62,7 +63,7 @@ function followsRedirects({ httpConfig }: Webhook): boolean {
  * Describes the effect of a redirect on a notification. Go's client repeats the full POST after 307 and 308, sends an
  * empty GET after 301, 302 and 303, and follows no other status (`redirectBehavior` in net/http/client.go).
  */
-function redirectConsequence(status: number, followed: boolean): Pick<AlertmanagerFinding, 'severity' | 'why'> {
+function describeRedirectEffect(status: number, followed: boolean): Pick<AlertmanagerFinding, 'severity' | 'why'> {
   if (followed && (status === 307 || status === 308)) {
     return {
       severity: 'note',

@@ -1,16 +1,16 @@
 import type { YamlEntry } from './entry.ts'
-import { finding } from './finding.ts'
-import type { FindingCollector } from './grammar/notes.ts'
-import { matcher, parseMatchers } from './matcher.ts'
+import { buildConfigFinding } from './finding.ts'
+import type { FindingCollector } from './grammar/finding-collector.ts'
+import { compileMatcher, parseMatchers } from './matcher.ts'
 import type { Matcher, Operator } from './matcher-types.ts'
 
 /** A placeholder for an invalid matcher. It never matches, so that its route is not mistaken for a catch-all. */
 const NEVER_MATCHES: Matcher = { name: '', operator: '=', value: '' }
 
 /** Parses a list of matchers and reports the invalid ones. */
-export function matchersOf(list: YamlEntry, notes: FindingCollector): Matcher[] {
+export function parseMatcherEntries(list: YamlEntry, collector: FindingCollector): Matcher[] {
   if (list.isPresent && list.value !== null && !Array.isArray(list.value)) {
-    reportInvalidMatcher(list, 'expected a list', notes)
+    reportInvalidMatcher(list, 'expected a list', collector)
     return [NEVER_MATCHES]
   }
   return list.items().flatMap((entry) => {
@@ -18,43 +18,43 @@ export function matchersOf(list: YamlEntry, notes: FindingCollector): Matcher[] 
     const text = entry.value === null ? '' : entry.text()
     const parsed = text === undefined ? { ok: false as const, sentence: 'it is not a string' } : parseMatchers(text)
     if (!parsed.ok) {
-      reportInvalidMatcher(entry, parsed.sentence, notes)
+      reportInvalidMatcher(entry, parsed.sentence, collector)
       return [NEVER_MATCHES]
     }
-    if (parsed.since !== undefined) notes.requireVersion(entry, parsed.since)
-    for (const found of parsed.matchers) warnIfUntranslatable(entry, found, notes)
+    if (parsed.since !== undefined) collector.requireVersion(entry, parsed.since)
+    for (const parsedMatcher of parsed.matchers) warnIfUntranslatable(entry, parsedMatcher, collector)
     return parsed.matchers
   })
 }
 
 /** Parses the legacy `match` and `match_re` settings, which map label names to values. */
-export function parseLegacyMatchers(entry: YamlEntry, operator: Operator, notes: FindingCollector): Matcher[] {
+export function parseLegacyMatchers(entry: YamlEntry, operator: Operator, collector: FindingCollector): Matcher[] {
   return entry.fields().map(([name, value]) => {
     const isMissing = operator === '=~' && value.value === null
-    const made = isMissing
+    const compiled = isMissing
       ? { ok: false as const, sentence: 'its regular expression is missing' }
-      : matcher(name, operator, value.text() ?? '')
-    if (!made.ok) {
-      reportInvalidMatcher(value, made.sentence, notes)
+      : compileMatcher(name, operator, value.text() ?? '')
+    if (!compiled.ok) {
+      reportInvalidMatcher(value, compiled.sentence, collector)
       return NEVER_MATCHES
     }
-    if (made.since !== undefined) notes.requireVersion(value, made.since)
-    warnIfUntranslatable(value, made.matcher, notes)
-    return made.matcher
+    if (compiled.since !== undefined) collector.requireVersion(value, compiled.since)
+    warnIfUntranslatable(value, compiled.matcher, collector)
+    return compiled.matcher
   })
 }
 
-function reportInvalidMatcher(entry: YamlEntry, sentence: string, notes: FindingCollector): void {
+function reportInvalidMatcher(entry: YamlEntry, sentence: string, collector: FindingCollector): void {
   const remedy = sentence.includes('regular expression')
     ? 'Use Go (RE2) regular expression syntax. To exclude values, use a negative matcher such as alertname!~"...".'
     : 'Write the matcher as severity="critical" or alertname=~"Host.*", in single quotes where YAML needs them.'
-  notes.addError(entry, 'matcher-invalid', `Could not parse the matcher: ${sentence}.`, remedy)
+  collector.addError(entry, 'matcher-invalid', `Could not parse the matcher: ${sentence}.`, remedy)
 }
 
-function warnIfUntranslatable(entry: YamlEntry, { test, name }: Matcher, notes: FindingCollector): void {
+function warnIfUntranslatable(entry: YamlEntry, { test, name }: Matcher, collector: FindingCollector): void {
   if (test !== undefined) return
-  notes.findings.push(
-    finding('warning', 'matcher-not-understood', entry, {
+  collector.findings.push(
+    buildConfigFinding('warning', 'matcher-not-understood', entry, {
       sentence: `This check cannot evaluate the regular expression for \`${name}\`.`,
       why: 'The expression is treated as never matching, so the findings for this route may be wrong.',
       remedy: 'Check the routing with `amtool config routes test`, or simplify the expression.',

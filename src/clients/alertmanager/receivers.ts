@@ -6,7 +6,7 @@ export type Integration = {
   readonly kind: string
   readonly entry: YamlEntry
   /** Whether this is a webhook whose URL is known to reject Alertmanager notifications. */
-  readonly isDeaf: boolean
+  readonly rejectsNotifications: boolean
 }
 
 export type Receiver = {
@@ -26,7 +26,7 @@ export type Webhook = {
 }
 
 /** Returns the receivers of a file. Every item of a list named `..._configs` counts as an integration. */
-export function receiversOf(root: YamlEntry): readonly Receiver[] {
+export function parseReceivers(root: YamlEntry): readonly Receiver[] {
   return root
     .get('receivers')
     .items()
@@ -37,7 +37,7 @@ export function receiversOf(root: YamlEntry): readonly Receiver[] {
         const kind = /^(\w+)_configs$/.exec(key)?.[1]
         return kind === undefined
           ? []
-          : list.items().map((item) => ({ kind, entry: item, isDeaf: isIncompatibleWebhook(kind, item) }))
+          : list.items().map((item) => ({ kind, entry: item, rejectsNotifications: isIncompatibleWebhook(kind, item) }))
       }),
     }))
 }
@@ -46,15 +46,15 @@ function isIncompatibleWebhook(kind: string, entry: YamlEntry): boolean {
   return kind === 'webhook' && findIncompatibleService(entry.get('url').text() ?? '') !== undefined
 }
 
-export function webhooksOf(receivers: readonly Receiver[], root: YamlEntry): readonly Webhook[] {
-  const everywhere = root.get('global').get('http_config')
+export function collectWebhooks(receivers: readonly Receiver[], root: YamlEntry): readonly Webhook[] {
+  const globalHttpConfig = root.get('global').get('http_config')
   return receivers.flatMap((receiver) =>
     receiver.integrations
       .filter(({ kind }) => kind === 'webhook')
       .map(({ entry }) => {
         const url = entry.get('url').text()
-        const own = entry.get('http_config')
-        return { receiver, entry, httpConfig: own.isMap ? own : everywhere, url }
+        const webhookHttpConfig = entry.get('http_config')
+        return { receiver, entry, httpConfig: webhookHttpConfig.isMap ? webhookHttpConfig : globalHttpConfig, url }
       }),
   )
 }

@@ -1,9 +1,9 @@
 import { parseDuration } from './duration.ts'
 import type { YamlEntry } from './entry.ts'
-import type { FindingCollector } from './grammar/notes.ts'
+import type { FindingCollector } from './grammar/finding-collector.ts'
 import { allMatch } from './matcher.ts'
 import type { Labels, Matcher } from './matcher-types.ts'
-import { matchersOf, parseLegacyMatchers } from './read-matchers.ts'
+import { parseLegacyMatchers, parseMatcherEntries } from './read-matchers.ts'
 
 export type Route = {
   readonly entry: YamlEntry
@@ -14,40 +14,44 @@ export type Route = {
   readonly groupIntervalMs: number
   readonly repeatIntervalMs: number
   /** The names of time intervals. Unlike the other settings, they are not inherited. */
-  readonly mutedIn: readonly string[]
-  readonly activeIn: readonly string[]
+  readonly muteTimeIntervals: readonly string[]
+  readonly activeTimeIntervals: readonly string[]
   readonly routes: readonly Route[]
 }
 
 type InheritedRouteSettings = Pick<Route, 'receiver' | 'groupIntervalMs' | 'repeatIntervalMs'>
 
 /** The defaults of Alertmanager's `dispatch.DefaultRouteOpts`. */
-const DEFAULTS: InheritedRouteSettings = { receiver: '', groupIntervalMs: 300_000, repeatIntervalMs: 14_400_000 }
+const DEFAULT_ROUTE_SETTINGS: InheritedRouteSettings = {
+  receiver: '',
+  groupIntervalMs: 300_000,
+  repeatIntervalMs: 14_400_000,
+}
 
 /** Builds the routing tree like `dispatch.NewRoute`. Invalid parts are reported and left out. */
 export function buildRouteTree(
   entry: YamlEntry,
-  notes: FindingCollector,
-  above: InheritedRouteSettings = DEFAULTS,
+  collector: FindingCollector,
+  parent: InheritedRouteSettings = DEFAULT_ROUTE_SETTINGS,
 ): Route {
-  const groupIntervalMs = parseIntervalOrInherit(entry.get('group_interval'), above.groupIntervalMs)
-  const repeatIntervalMs = parseIntervalOrInherit(entry.get('repeat_interval'), above.repeatIntervalMs)
-  const inherited = { receiver: entry.get('receiver').text() || above.receiver, groupIntervalMs, repeatIntervalMs }
+  const groupIntervalMs = parseIntervalOrInherit(entry.get('group_interval'), parent.groupIntervalMs)
+  const repeatIntervalMs = parseIntervalOrInherit(entry.get('repeat_interval'), parent.repeatIntervalMs)
+  const inherited = { receiver: entry.get('receiver').text() || parent.receiver, groupIntervalMs, repeatIntervalMs }
   return {
     entry,
     ...inherited,
     matchers: [
-      ...parseLegacyMatchers(entry.get('match'), '=', notes),
-      ...parseLegacyMatchers(entry.get('match_re'), '=~', notes),
-      ...matchersOf(entry.get('matchers'), notes),
+      ...parseLegacyMatchers(entry.get('match'), '=', collector),
+      ...parseLegacyMatchers(entry.get('match_re'), '=~', collector),
+      ...parseMatcherEntries(entry.get('matchers'), collector),
     ],
     goOn: entry.get('continue').flag() === true,
-    mutedIn: entry.get('mute_time_intervals').stringItems(),
-    activeIn: entry.get('active_time_intervals').stringItems(),
+    muteTimeIntervals: entry.get('mute_time_intervals').stringItems(),
+    activeTimeIntervals: entry.get('active_time_intervals').stringItems(),
     routes: entry
       .get('routes')
       .items()
-      .map((child) => buildRouteTree(child, notes, inherited)),
+      .map((child) => buildRouteTree(child, collector, inherited)),
   }
 }
 
@@ -59,9 +63,9 @@ export function matchRoutes(route: Route, labels: Labels): readonly Route[] {
   if (!allMatch(route.matchers, labels)) return []
   const found: Route[] = []
   for (const child of route.routes) {
-    const below = matchRoutes(child, labels)
-    found.push(...below)
-    if (below.length > 0 && !child.goOn) break
+    const childMatches = matchRoutes(child, labels)
+    found.push(...childMatches)
+    if (childMatches.length > 0 && !child.goOn) break
   }
   return found.length > 0 ? found : [route]
 }

@@ -30,49 +30,49 @@ export class EtcdStore implements SharedStore {
 
   async grant(): Promise<SharedStoreResult<{ lease: string }>> {
     this.#cache.clear()
-    const answer = await this.#call('lease/grant', { TTL: this.#leaseSeconds })
-    if (!answer.ok) return answer
-    return typeof answer.body.ID === 'string' ? { ok: true, lease: answer.body.ID } : MALFORMED_RESPONSE
+    const response = await this.#call('lease/grant', { TTL: this.#leaseSeconds })
+    if (!response.ok) return response
+    return typeof response.body.ID === 'string' ? { ok: true, lease: response.body.ID } : MALFORMED_RESPONSE
   }
 
   async renew(lease: string): Promise<SharedStoreResult<{ isAlive: boolean }>> {
-    const answer = await this.#call('lease/keepalive', { ID: lease })
-    return answer.ok ? { ok: true, isAlive: Number(answer.body.TTL) > 0 } : answer
+    const response = await this.#call('lease/keepalive', { ID: lease })
+    return response.ok ? { ok: true, isAlive: Number(response.body.TTL) > 0 } : response
   }
 
   async revoke(lease: string): Promise<SharedStoreResult> {
-    const answer = await this.#call('lease/revoke', { ID: lease })
+    const response = await this.#call('lease/revoke', { ID: lease })
     // An etcd user that has lost write access cannot revoke its lease, which then simply expires.
-    return answer.ok || answer.code === 'no-lease' || answer.code === 'forbidden' ? { ok: true } : answer
+    return response.ok || response.code === 'no-lease' || response.code === 'forbidden' ? { ok: true } : response
   }
 
-  async read(folders: readonly string[]): Promise<SharedStoreResult<{ entries: EtcdEntries }>> {
-    const name = folders.join()
-    const known = this.#cache.get(name)
+  async read(prefixes: readonly string[]): Promise<SharedStoreResult<{ entries: EtcdEntries }>> {
+    const cacheKey = prefixes.join()
+    const cached = this.#cache.get(cacheKey)
     // To cover all keys under a prefix that ends in "/", the range ends at "0", which is the next ASCII character.
-    const ranges = folders.map((folder) => ({
-      key: this.#encodeKey(folder),
-      range_end: this.#encodeKey(`${folder.slice(0, -1)}0`),
+    const ranges = prefixes.map((keyPrefix) => ({
+      key: this.#encodeKey(keyPrefix),
+      range_end: this.#encodeKey(`${keyPrefix.slice(0, -1)}0`),
     }))
-    const success = [{ keys_only: true }, { min_mod_revision: (known?.revision ?? 0) + 1 }].flatMap((filter) =>
+    const success = [{ keys_only: true }, { min_mod_revision: (cached?.revision ?? 0) + 1 }].flatMap((filter) =>
       ranges.map((range) => ({ request_range: { ...range, ...filter } })),
     )
-    const answer = await this.#call('kv/txn', { success })
-    if (!answer.ok) return answer
-    const { responses, header } = answer.body
+    const response = await this.#call('kv/txn', { success })
+    if (!response.ok) return response
+    const { responses, header } = response.body
     if (!Array.isArray(responses) || responses.length !== success.length) return MALFORMED_RESPONSE
     const changed = this.#parseEntries(responses.slice(ranges.length))
     const found: EntriesByKey = new Map()
     for (const [key, { revision }] of this.#parseEntries(responses.slice(0, ranges.length))) {
-      const entry = changed.get(key) ?? known?.found.get(key)
+      const entry = changed.get(key) ?? cached?.found.get(key)
       if (entry?.revision !== revision) {
         // The revisions went backwards, which means that etcd was restored from a backup.
         this.#cache.clear()
-        return known === undefined ? MALFORMED_RESPONSE : this.read(folders)
+        return cached === undefined ? MALFORMED_RESPONSE : this.read(prefixes)
       }
       found.set(key, entry)
     }
-    this.#cache.set(name, { revision: Number((header as Record<string, unknown>).revision) || 0, found })
+    this.#cache.set(cacheKey, { revision: Number((header as Record<string, unknown>).revision) || 0, found })
     return { ok: true, entries: valuesByKey(found) }
   }
 
@@ -81,21 +81,23 @@ export class EtcdStore implements SharedStore {
     put,
     lease,
   }: SharedStoreWrite): Promise<SharedStoreResult<{ isWritten: boolean; found: EtcdEntries }>> {
-    const answer = await this.#call('kv/txn', {
+    const response = await this.#call('kv/txn', {
       compare: Object.entries(expect).map(([key, text]) => ({
         key: this.#encodeKey(key),
         result: 'EQUAL',
-        ...(text === undefined ? { target: 'CREATE', create_revision: 0 } : { target: 'VALUE', value: encode(text) }),
+        ...(text === undefined
+          ? { target: 'CREATE', create_revision: 0 }
+          : { target: 'VALUE', value: encodeBase64(text) }),
       })),
       success: put.map(([key, text]) =>
         text === undefined
           ? { request_delete_range: { key: this.#encodeKey(key) } }
-          : { request_put: { key: this.#encodeKey(key), value: encode(text), lease } },
+          : { request_put: { key: this.#encodeKey(key), value: encodeBase64(text), lease } },
       ),
       failure: Object.keys(expect).map((key) => ({ request_range: { key: this.#encodeKey(key) } })),
     })
-    if (!answer.ok) return answer
-    const { succeeded, responses } = answer.body
+    if (!response.ok) return response
+    const { succeeded, responses } = response.body
     if (!Array.isArray(responses)) return MALFORMED_RESPONSE
     return { ok: true, isWritten: succeeded === true, found: valuesByKey(this.#parseEntries(responses)) }
   }
@@ -105,32 +107,33 @@ export class EtcdStore implements SharedStore {
   }
 
   async #call(path: string, body: object) {
-    const answer = await this.#gateway.call(path, body)
+    const response = await this.#gateway.call(path, body)
     // The cache is cleared after a failure, because etcd may be restored from a backup and reuse revisions for
     // different values.
-    if (!answer.ok) this.#cache.clear()
-    return answer
+    if (!response.ok) this.#cache.clear()
+    return response
   }
 
   #encodeKey(key: string): string {
-    return encode(`${this.#prefix}${key}`)
+    return encodeBase64(`${this.#prefix}${key}`)
   }
 
   #parseEntries(responses: readonly unknown[]): EntriesByKey {
-    const pairs = responses.flatMap((each) =>
-      isRecord(each) && isRecord(each.response_range) ? each.response_range.kvs : [],
+    const pairs = responses.flatMap((item) =>
+      isRecord(item) && isRecord(item.response_range) ? item.response_range.kvs : [],
     )
     return new Map(
       pairs
         .filter(isRecord)
         .map(({ key, value, mod_revision }) => [
-          decode(key).slice(this.#prefix.length),
-          { revision: Number(mod_revision), text: decode(value) },
+          decodeBase64(key).slice(this.#prefix.length),
+          { revision: Number(mod_revision), text: decodeBase64(value) },
         ]),
     )
   }
 }
 
-const encode = (text: string) => Buffer.from(text).toString('base64')
-const decode = (bytes: unknown) => (typeof bytes === 'string' ? Buffer.from(bytes, 'base64').toString('utf8') : '')
+const encodeBase64 = (text: string) => Buffer.from(text).toString('base64')
+const decodeBase64 = (bytes: unknown) =>
+  typeof bytes === 'string' ? Buffer.from(bytes, 'base64').toString('utf8') : ''
 const valuesByKey = (found: EntriesByKey): EtcdEntries => new Map([...found].map(([key, { text }]) => [key, text]))

@@ -1,6 +1,6 @@
 import { type CodedFailure, failure } from '../../core/result.ts'
 
-export type EtcdCode =
+export type EtcdErrorCode =
   | 'unreachable'
   | 'stale-connection'
   | 'timeout'
@@ -16,7 +16,7 @@ export type EtcdCode =
   | 'malformed-answer'
 
 /** The patterns match the messages in api/v3rpc/rpctypes/error.go of etcd-io/etcd, which the gateway passes on. */
-const KNOWN_ETCD_ERRORS: readonly (readonly [RegExp, EtcdCode, string])[] = [
+const KNOWN_ETCD_ERRORS: readonly (readonly [RegExp, EtcdErrorCode, string])[] = [
   [
     /database space exceeded/,
     'full',
@@ -53,18 +53,18 @@ const KNOWN_ETCD_ERRORS: readonly (readonly [RegExp, EtcdCode, string])[] = [
   [/no leader|leader changed|request timed out/, 'no-quorum', 'This etcd member cannot reach a quorum.'],
 ]
 
-export function classifyEtcdError(status: number, said: string): CodedFailure<EtcdCode> {
-  const known = KNOWN_ETCD_ERRORS.find(([pattern]) => pattern.test(said))
-  if (known !== undefined) return failure(known[1], known[2])
-  const words = /^(?:etcdserver|auth|connection error|all SubConns)[\x20-\x7e]{0,300}/.exec(said)?.[0]
-  if (words !== undefined) return failure('refused', `etcd rejected the request (${words}).`)
+export function classifyEtcdError(status: number, message: string): CodedFailure<EtcdErrorCode> {
+  const knownError = KNOWN_ETCD_ERRORS.find(([pattern]) => pattern.test(message))
+  if (knownError !== undefined) return failure(knownError[1], knownError[2])
+  const detail = /^(?:etcdserver|auth|connection error|all SubConns)[\x20-\x7e]{0,300}/.exec(message)?.[0]
+  if (detail !== undefined) return failure('refused', `etcd rejected the request (${detail}).`)
   return failure(
     'malformed-answer',
     `The endpoint is not an etcd JSON gateway (HTTP ${status}). Check the address and etcd’s \`--enable-grpc-gateway\` flag.`,
   )
 }
 
-export function connectionFailure(code: string, isStale: boolean): CodedFailure<EtcdCode> {
+export function connectionFailure(code: string, isStale: boolean): CodedFailure<EtcdErrorCode> {
   if (code === 'CERT_HAS_EXPIRED') return failure('tls', 'The etcd server’s certificate has expired. Renew it.')
   if (/TLS|SSL|CERT|UNABLE_TO|EPROTO/.test(code))
     return failure('tls', `The TLS connection failed (${code}). Check \`pair.tls\`.`)

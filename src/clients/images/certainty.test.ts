@@ -2,7 +2,7 @@
 import { expect, test } from 'vitest'
 import { run } from '../../../test/faces/command-line.ts'
 import { folderWith, StrictRegistry } from '../../../test/images/strict-registry.ts'
-import { EMPTY_IMAGE_CHECK_HISTORY, unreportedImageNotices } from '../../core/images/news.ts'
+import { collectNewImageNotices, EMPTY_IMAGE_CHECK_HISTORY } from '../../core/images/notices.ts'
 import { checkImages } from './check.ts'
 import { findImages } from './files/find.ts'
 import { findTagUpdates } from './reference.ts'
@@ -106,9 +106,9 @@ test('Compose reads no variables from outside the folders that are searched', ()
 test.each([
   ['5.1.2', '5.1.4 14.3.9 20.04.1', { newerTag: '5.1.4' }],
   ['5.1.2', '5.1.4 5.2.0 6.0.0', { newerTag: '6.0.0', closerTags: ['5.1.4', '5.2.0'] }],
-  ['5.1.4', '14.3.9', { unclearTag: '14.3.9' }],
+  ['5.1.4', '14.3.9', { possibleUpdateTag: '14.3.9' }],
   ['5.1.4-arm32v6', '5.1.4-arm32v7 5.1.4-arm64v8 20.04.1', {}],
-  ['1.2-bullseye', '1.4-bookworm', { unclearTag: '1.4-bookworm' }],
+  ['1.2-bullseye', '1.4-bookworm', { possibleUpdateTag: '1.4-bookworm' }],
   ['1.27', '1.27.3 1.28-rc1 20250108', {}],
   ['20250108', '20250301', { newerTag: '20250301' }],
 ])('for the tag %s, the registry tags %s give %j', (tag, tags, updates) => {
@@ -126,6 +126,6 @@ test('an image whose updates are unknown does not look up to date, and a version
   ])
   expect(out).toContain('Could not check 2 images for updates.')
   expect(
-    unreportedImageNotices(report, unreportedImageNotices(report, EMPTY_IMAGE_CHECK_HISTORY).memory).news,
+    collectNewImageNotices(report, collectNewImageNotices(report, EMPTY_IMAGE_CHECK_HISTORY).memory).news,
   ).toMatchObject([{ code: 'image-check-incomplete', sentence: expect.stringContaining('app:1.0-old') }])
 })

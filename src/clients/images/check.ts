@@ -2,14 +2,14 @@ import type { CheckedImage, ImageReport, LocatedProblem } from '../../core/image
 import { findImages, type ImageSource } from './files/find.ts'
 import {
   findTagUpdates,
-  fullName,
+  formatImageReference,
+  type ImageReference,
   isVersion,
+  normalizeRegistryName,
   parseReference,
-  type Reference,
-  registryName,
   splitReference,
 } from './reference.ts'
-import { Registry, type RegistryAccess } from './registry.ts'
+import { type RegistryAccess, RegistryClient } from './registry.ts'
 
 export type CheckRequest = {
   readonly sources: readonly ImageSource[]
@@ -23,7 +23,7 @@ export type CheckRequest = {
 }
 
 export const MAX_IMAGES = 2_000
-const MAX_SHOWN_LENGTH = 400
+const MAX_DISPLAY_LENGTH = 400
 const MAX_CONCURRENT_REGISTRIES = 4
 
 type ImageUsage = {
@@ -31,7 +31,7 @@ type ImageUsage = {
   readonly places: string[]
   readonly parsed: ReturnType<typeof parseReference>
   /** The reason why the image might never be pulled. It is set only if every use of the image has such a reason. */
-  doubt?: string
+  uncertaintyReason?: string
 }
 type ImageVerdict = Omit<CheckedImage, 'image' | 'places'>
 
@@ -39,32 +39,36 @@ type ImageVerdict = Omit<CheckedImage, 'image' | 'places'>
 export async function checkImages(request: CheckRequest): Promise<ImageReport> {
   const { used, skipped, unread } = collectImages(request)
   const images: CheckedImage[] = []
-  const valid = used.flatMap(({ parsed, doubt, ...use }) => {
-    if (!parsed.ok) images.push({ ...use, ...downgradeIfUncertain({ state: 'missing', why: parsed.sentence }, doubt) })
-    return parsed.ok ? [{ use, doubt, reference: parsed.reference }] : []
+  const validImages = used.flatMap(({ parsed, uncertaintyReason, ...use }) => {
+    if (!parsed.ok)
+      images.push({ ...use, ...downgradeIfUncertain({ state: 'missing', why: parsed.sentence }, uncertaintyReason) })
+    return parsed.ok ? [{ use, uncertaintyReason, reference: parsed.reference }] : []
   })
   const pausedUntilMs: Record<string, number> = {}
-  const waiting = Map.groupBy(valid, ({ reference }) => reference.registry).entries()
-  const work = async () => {
-    for (const [name, uses] of waiting) {
-      const settings = request.registries.filter(({ registry }) => registryName(registry) === name)
+  const registryQueue = Map.groupBy(validImages, ({ reference }) => reference.registry).entries()
+  const worker = async () => {
+    for (const [name, uses] of registryQueue) {
+      const settings = request.registries.filter(({ registry }) => normalizeRegistryName(registry) === name)
       const access: RegistryAccess = Object.assign({}, ...settings, { registry: name })
-      const registry = await Registry.open(access, request.pausedUntilMs?.[name])
-      for (const { use, doubt, reference } of uses) {
-        const verdict = downgradeIfUncertain(await checkReference(registry, reference, request.updates), doubt)
+      const registry = await RegistryClient.open(access, request.pausedUntilMs?.[name])
+      for (const { use, uncertaintyReason, reference } of uses) {
+        const verdict = downgradeIfUncertain(
+          await checkReference(registry, reference, request.updates),
+          uncertaintyReason,
+        )
         images.push({ ...use, ...verdict, link: registry.link(reference.repository) })
       }
       if (registry.pausedUntilMs > Date.now()) pausedUntilMs[name] = registry.pausedUntilMs
     }
   }
-  await Promise.all(Array.from({ length: MAX_CONCURRENT_REGISTRIES }, work))
+  await Promise.all(Array.from({ length: MAX_CONCURRENT_REGISTRIES }, worker))
   return { images: images.sort((a, b) => (a.image < b.image ? -1 : 1)), skipped, unread, pausedUntilMs }
 }
 
 /** Downgrades `missing` to `unknown` if it is not certain that the image will be pulled. */
-function downgradeIfUncertain(verdict: ImageVerdict, doubt: string | undefined): ImageVerdict {
-  if (verdict.state !== 'missing' || doubt === undefined) return verdict
-  return { state: 'unknown', why: `${verdict.why} However, the image may never be pulled: ${doubt}.` }
+function downgradeIfUncertain(verdict: ImageVerdict, uncertainty: string | undefined): ImageVerdict {
+  if (verdict.state !== 'missing' || uncertainty === undefined) return verdict
+  return { state: 'unknown', why: `${verdict.why} However, the image may never be pulled: ${uncertainty}.` }
 }
 
 function collectImages({ sources, ignore }: CheckRequest): {
@@ -77,18 +81,19 @@ function collectImages({ sources, ignore }: CheckRequest): {
   const { found, unread } = findImages(sources, isIgnored)
   const used = new Map<string, ImageUsage>()
   const skipped: LocatedProblem[] = []
-  for (const { text, file, line, skip, doubt } of found) {
+  for (const { text, file, line, skip, uncertaintyReason } of found) {
     const place = `${file}:${line}`
     const parsed = parseReference(text)
-    const shown = text.slice(0, MAX_SHOWN_LENGTH)
-    const image = parsed.ok ? fullName(parsed.reference) : shown
-    if ([shown, image].some((each) => isIgnored(each) || isIgnored(splitReference(each).name))) continue
+    const displayText = text.slice(0, MAX_DISPLAY_LENGTH)
+    const image = parsed.ok ? formatImageReference(parsed.reference) : displayText
+    if ([displayText, image].some((candidate) => isIgnored(candidate) || isIgnored(splitReference(candidate).name)))
+      continue
     const use = used.get(image)
-    if (skip !== undefined) skipped.push({ place, why: `${shown} ${skip}.` })
+    if (skip !== undefined) skipped.push({ place, why: `${displayText} ${skip}.` })
     else if (use !== undefined) {
       use.places.push(place)
-      use.doubt &&= doubt
-    } else if (used.size < MAX_IMAGES) used.set(image, { image, places: [place], parsed, doubt })
+      use.uncertaintyReason &&= uncertaintyReason
+    } else if (used.size < MAX_IMAGES) used.set(image, { image, places: [place], parsed, uncertaintyReason })
     else {
       unread.push({ place, why: `Only the first ${MAX_IMAGES} images are checked. Search fewer folders.` })
       break
@@ -98,34 +103,37 @@ function collectImages({ sources, ignore }: CheckRequest): {
 }
 
 async function checkReference(
-  registry: Registry,
-  { repository, tag, digest: pin }: Reference,
+  registry: RegistryClient,
+  { repository, tag, digest: pinnedDigest }: ImageReference,
   updates: boolean,
 ): Promise<ImageVerdict> {
-  const pulled = await registry.manifest(repository, pin ?? tag ?? '')
-  if (!pulled.ok) return { state: 'unknown', why: pulled.sentence }
-  if (!pulled.exists) return { state: 'missing', why: `The registry does not have this ${pin ? 'digest' : 'tag'}.` }
+  const manifest = await registry.manifest(repository, pinnedDigest ?? tag ?? '')
+  if (!manifest.ok) return { state: 'unknown', why: manifest.sentence }
+  if (!manifest.exists)
+    return { state: 'missing', why: `The registry does not have this ${pinnedDigest ? 'digest' : 'tag'}.` }
   if (!updates) return { state: 'exists' }
   if (tag === undefined)
     return { state: 'exists', updatesUnknown: 'The image has no tag, so newer versions cannot be identified.' }
-  const head = pin === undefined ? pulled : await registry.manifest(repository, tag)
+  const tagManifest = pinnedDigest === undefined ? manifest : await registry.manifest(repository, tag)
   const current =
-    head.ok && head.exists && head.digest === undefined ? await registry.pullDigest(repository, tag) : head
-  const listed = isVersion(tag) ? await registry.tags(repository) : undefined
+    tagManifest.ok && tagManifest.exists && tagManifest.digest === undefined
+      ? await registry.pullDigest(repository, tag)
+      : tagManifest
+  const tagList = isVersion(tag) ? await registry.tags(repository) : undefined
   const digest = current.ok ? current.digest : undefined
-  const failure = [current, listed].find((each) => each?.ok === false)
-  const isPinOutdated = pin === undefined || digest === undefined ? undefined : pin !== digest
-  const { newerTag, closerTags, unclearTag } = findTagUpdates(tag, listed?.ok ? listed.tags : [])
-  const isTagGone = head.ok && !head.exists
+  const failure = [current, tagList].find((result) => result?.ok === false)
+  const isPinOutdated = pinnedDigest === undefined || digest === undefined ? undefined : pinnedDigest !== digest
+  const { newerTag, closerTags, possibleUpdateTag } = findTagUpdates(tag, tagList?.ok ? tagList.tags : [])
+  const isTagGone = tagManifest.ok && !tagManifest.exists
   const reasons = [
     failure?.sentence,
     isTagGone && 'The image’s tag no longer exists in the registry.',
-    listed?.ok &&
-      !listed.tags.includes(tag) &&
+    tagList?.ok &&
+      !tagList.tags.includes(tag) &&
       'The registry’s tag list is incomplete: the current tag is missing from it.',
-    unclearTag &&
-      `${unclearTag} has a higher version number, but may be another variant or an unrelated tag rather than an update.`,
-    listed === undefined && pin === undefined && 'The image’s tag is not a version, and no digest is pinned.',
+    possibleUpdateTag &&
+      `${possibleUpdateTag} has a higher version number, but may be another variant or an unrelated tag rather than an update.`,
+    tagList === undefined && pinnedDigest === undefined && 'The image’s tag is not a version, and no digest is pinned.',
   ]
   return {
     state: 'exists',

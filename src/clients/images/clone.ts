@@ -1,14 +1,18 @@
-import { durationText } from '../../core/phrase.ts'
+import { formatDurationText } from '../../core/format.ts'
 import type { Result } from '../../core/result.ts'
 import { runChild } from '../../io/process/run-child.ts'
 
-const TIMEOUT_MS = 300_000
+const CLONE_TIMEOUT_MS = 300_000
 
 /** A Git repository. `login` has the form `USER:PASSWORD` and is used for HTTPS. */
-export type Repository = { readonly url: string; readonly branch?: string; readonly login?: string }
+export type GitRepository = { readonly url: string; readonly branch?: string; readonly login?: string }
 
 /** Checks out the latest commit into `folder`. The login is passed to git in the environment, not as an argument. */
-export async function clone({ url, branch, login }: Repository, folder: string, signal: AbortSignal): Promise<Result> {
+export async function cloneRepository(
+  { url, branch, login }: GitRepository,
+  folder: string,
+  signal: AbortSignal,
+): Promise<Result> {
   const { end, stderr, timedOut } = await runChild({
     command: 'git',
     args: ['clone', '--quiet', '--depth=1', ...(branch === undefined ? [] : [`--branch=${branch}`]), '--', url, folder],
@@ -22,15 +26,15 @@ export async function clone({ url, branch, login }: Repository, folder: string, 
       GIT_CONFIG_KEY_1: 'http.followRedirects',
       GIT_CONFIG_VALUE_1: 'false',
     },
-    timeoutMs: TIMEOUT_MS,
+    timeoutMs: CLONE_TIMEOUT_MS,
     maxOutputBytes: 2_000,
     signal,
   })
   if (end.kind === 'exited' && end.exitCode === 0) return { ok: true }
   if (end.kind === 'not-started') return { ok: false, sentence: `Could not run git (${end.code}). Is it installed?` }
-  const said = stderr.includes('could not read Username')
+  const gitError = stderr.includes('could not read Username')
     ? 'the credentials are missing or incorrect'
     : /^fatal: (.*)/m.exec(stderr)?.[1]
-  const why = timedOut ? `git timed out after ${durationText(TIMEOUT_MS)}` : (said ?? 'git failed')
-  return { ok: false, sentence: `Could not clone the repository: ${why}.` }
+  const reason = timedOut ? `git timed out after ${formatDurationText(CLONE_TIMEOUT_MS)}` : (gitError ?? 'git failed')
+  return { ok: false, sentence: `Could not clone the repository: ${reason}.` }
 }

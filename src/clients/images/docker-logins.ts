@@ -4,7 +4,7 @@ import { isRecord, parseJsonObject } from '../../core/json.ts'
 import type { RegistryAccess } from './registry.ts'
 
 /** Returns the credentials that `docker login` stored in `config.json`. Credential helpers are not run. */
-export function dockerLogins({ DOCKER_CONFIG, HOME = '/' }: NodeJS.ProcessEnv): RegistryAccess[] {
+export function readDockerCredentials({ DOCKER_CONFIG, HOME = '/' }: NodeJS.ProcessEnv): RegistryAccess[] {
   let auths: unknown
   try {
     auths = parseJsonObject(readFileSync(join(DOCKER_CONFIG || join(HOME, '.docker'), 'config.json'), 'utf8'))?.auths

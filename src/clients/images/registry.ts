@@ -1,11 +1,11 @@
 import { createHash } from 'node:crypto'
 import { setTimeout as sleep } from 'node:timers/promises'
+import { formatDurationText } from '../../core/format.ts'
 import { parseJsonObject } from '../../core/json.ts'
-import { durationText } from '../../core/phrase.ts'
 import type { Failure, Result } from '../../core/result.ts'
 import { type HttpResponse, httpCall } from '../../io/http-client/call.ts'
 import type { TlsSettings } from '../../io/tls/pinning.ts'
-import { DIGEST, DOCKER_HUB } from './reference.ts'
+import { DIGEST_PATTERN, DOCKER_HUB } from './reference.ts'
 
 // The settings for a registry that implements the OCI distribution API and token authentication
 // (distribution.github.io/distribution/spec/auth). The client was tested with registry 2.8.
@@ -26,11 +26,11 @@ const MANIFEST_TYPES = [
   'application/vnd.oci.image.manifest.v1+json',
   'application/vnd.docker.distribution.manifest.v2+json',
 ].join(', ')
-const LOOPBACK = /^(?:localhost|127(?:\.\d+){3}|\[::1\])(?::\d+)?$/
+const LOOPBACK_HOST_PATTERN = /^(?:localhost|127(?:\.\d+){3}|\[::1\])(?::\d+)?$/
 const TIMEOUT_MS = 20_000
 const MAX_RESPONSE_BYTES = 4 * 1024 * 1024
 const MAX_REQUESTS_PER_LOOKUP = 6
-const MAX_FAILURES_IN_A_ROW = 3
+const MAX_CONSECUTIVE_FAILURES = 3
 export const MAX_RETRY_WAIT_MS = 10_000
 export const MAX_TAG_PAGES = 200
 /** Some rate limits are very short. For example, public.ecr.aws allows one anonymous pull per second. */
@@ -44,13 +44,13 @@ type RegistryRequest = { readonly method: 'GET' | 'HEAD'; readonly url: URL; rea
  * A client for one registry during one image check. Calls must not overlap. A failed call means that the state of the
  * image is unknown, never that the image is missing.
  */
-export class Registry {
+export class RegistryClient {
   readonly #registrySettings: RegistryAccess
   readonly #authorizations = new Map<string, string>()
   #origin: string
   /** The failure that stopped all further requests to this registry. */
   #fatalFailure: Failure | undefined
-  #failuresInARow = 0
+  #consecutiveFailures = 0
   /** The wall-clock time until which a rate limit suspends requests. */
   pausedUntilMs: number
 
@@ -64,41 +64,50 @@ export class Registry {
   /**
    * Verifies that the server is a registry, so that a 404 from a misconfigured proxy is not read as a missing image.
    */
-  static async open(access: RegistryAccess, pausedUntilMs = 0): Promise<Registry> {
-    const registry = new Registry(access, pausedUntilMs)
-    const greet = () => registry.#call('GET', registry.#url(''))
-    let answer = await greet()
-    if (!answer.ok && access.url === undefined && access.tls === undefined && LOOPBACK.test(access.registry)) {
+  static async open(access: RegistryAccess, pausedUntilMs = 0): Promise<RegistryClient> {
+    const registry = new RegistryClient(access, pausedUntilMs)
+    const ping = () => registry.#call('GET', registry.#url(''))
+    let response = await ping()
+    if (
+      !response.ok &&
+      access.url === undefined &&
+      access.tls === undefined &&
+      LOOPBACK_HOST_PATTERN.test(access.registry)
+    ) {
       registry.#origin = `http://${access.registry}`
-      answer = await greet()
+      response = await ping()
     }
-    if (!answer.ok) registry.#fatalFailure = answer
-    else if (answer.status === 404)
+    if (!response.ok) registry.#fatalFailure = response
+    else if (response.status === 404)
       registry.#fatalFailure = registry.#failure('is not a container registry (/v2/ returned HTTP 404)')
     return registry
   }
 
   /** Looks up a manifest with a HEAD request, which Docker Hub does not count as a pull. */
   async manifest(repository: string, version: string): Promise<Result<{ exists: boolean; digest?: string }>> {
-    const answer = await this.#request({
+    const response = await this.#request({
       method: 'HEAD',
       url: this.#url(`${repository}/manifests/${version}`),
       repository,
     })
-    if (!answer.ok) return answer
-    if (answer.status === 404) return { ok: true, exists: false }
-    if (answer.status !== 200) return this.#httpFailure(answer)
-    if (header(answer, 'content-type').includes('html')) return this.#failure('responded with a web page')
-    const digest = header(answer, 'docker-content-digest')
-    return { ok: true, exists: true, digest: DIGEST.test(digest) ? digest : undefined }
+    if (!response.ok) return response
+    if (response.status === 404) return { ok: true, exists: false }
+    if (response.status !== 200) return this.#httpFailure(response)
+    if (getHeader(response, 'content-type').includes('html')) return this.#failure('responded with a web page')
+    const digest = getHeader(response, 'docker-content-digest')
+    return { ok: true, exists: true, digest: DIGEST_PATTERN.test(digest) ? digest : undefined }
   }
 
   /** Computes the digest of a tag for registries that do not send it in a header. This counts as a pull. */
   async pullDigest(repository: string, tag: string): Promise<Result<{ digest: string }>> {
-    const answer = await this.#request({ method: 'GET', url: this.#url(`${repository}/manifests/${tag}`), repository })
-    if (!answer.ok) return answer
-    if (answer.status !== 200) return this.#httpFailure(answer)
-    return { ok: true, digest: `sha256:${createHash('sha256').update(answer.text).digest('hex')}` }
+    const response = await this.#request({
+      method: 'GET',
+      url: this.#url(`${repository}/manifests/${tag}`),
+      repository,
+    })
+    if (!response.ok) return response
+    if (response.status !== 200) return this.#httpFailure(response)
+    return { ok: true, digest: `sha256:${createHash('sha256').update(response.text).digest('hex')}` }
   }
 
   async tags(repository: string): Promise<Result<{ tags: readonly string[] }>> {
@@ -106,13 +115,13 @@ export class Registry {
     let url: URL | null = this.#url(`${repository}/tags/list?n=1000`)
     while (url !== null) {
       if (pages.length === MAX_TAG_PAGES) return this.#failure(`lists more than ${MAX_TAG_PAGES} pages of tags`)
-      const answer = await this.#request({ method: 'GET', url, repository })
-      if (!answer.ok) return answer
-      if (answer.status !== 200) return this.#httpFailure(answer)
-      const tags = parseJsonObject(answer.text)?.tags
+      const response = await this.#request({ method: 'GET', url, repository })
+      if (!response.ok) return response
+      if (response.status !== 200) return this.#httpFailure(response)
+      const tags = parseJsonObject(response.text)?.tags
       if (tags !== null && !Array.isArray(tags)) return this.#failure('returned an invalid tag list')
       pages.push((tags ?? []).filter((tag) => typeof tag === 'string'))
-      const next = /<([^>]+)>\s*;\s*rel="?next/.exec(header(answer, 'link'))?.[1]
+      const next = /<([^>]+)>\s*;\s*rel="?next/.exec(getHeader(response, 'link'))?.[1]
       url = next === undefined ? null : URL.parse(next, url.href)
     }
     return { ok: true, tags: pages.flat() }
@@ -129,21 +138,21 @@ export class Registry {
   }
 
   /** Sends a request, logs in if challenged, follows redirects and waits out short rate limits. */
-  async #request({ method, url: first, repository }: RegistryRequest): Promise<RegistryResponse> {
-    let url = first
-    const renewed = new Set<string>()
+  async #request({ method, url: initialUrl, repository }: RegistryRequest): Promise<RegistryResponse> {
+    let url = initialUrl
+    const authenticatedKeys = new Set<string>()
     for (let calls = 1; ; calls += 1) {
       const key = `${url.origin} ${repository}`
-      const answer = await this.#call(method, url, this.#authorizations.get(key))
-      if (!answer.ok || calls === MAX_REQUESTS_PER_LOOKUP) return answer
-      const location = Math.floor(answer.status / 100) === 3 && URL.parse(header(answer, 'location'), url.href)
+      const response = await this.#call(method, url, this.#authorizations.get(key))
+      if (!response.ok || calls === MAX_REQUESTS_PER_LOOKUP) return response
+      const location = Math.floor(response.status / 100) === 3 && URL.parse(getHeader(response, 'location'), url.href)
       if (location) url = location
-      else if (answer.status === 401 && !renewed.has(key)) {
-        renewed.add(key)
-        const login = await this.#logIn(answer, url, repository)
+      else if (response.status === 401 && !authenticatedKeys.has(key)) {
+        authenticatedKeys.add(key)
+        const login = await this.#logIn(response, url, repository)
         if (!login.ok) return login
         this.#authorizations.set(key, login.authorization)
-      } else return answer
+      } else return response
     }
   }
 
@@ -151,25 +160,30 @@ export class Registry {
    * Responds to an authentication challenge. After a redirect to another registry, it requests an anonymous token so
    * that the credentials do not leak.
    */
-  async #logIn(refusal: HttpResponse, { origin }: URL, repository: string): Promise<Result<{ authorization: string }>> {
+  async #logIn(
+    challengeResponse: HttpResponse,
+    { origin }: URL,
+    repository: string,
+  ): Promise<Result<{ authorization: string }>> {
     const login = origin === this.#origin ? this.#registrySettings.login : undefined
     const basic = login === undefined ? undefined : `Basic ${Buffer.from(login).toString('base64')}`
-    const challenge = header(refusal, 'www-authenticate')
+    const challenge = getHeader(challengeResponse, 'www-authenticate')
     const field = (name: string) =>
       new RegExp(`\\b${name}=(?:"([^"]*)"|([^,\\s]*))`, 'i').exec(challenge)?.slice(1).join('')
     const realm = /^bearer /i.test(challenge) ? URL.parse(field('realm') ?? '') : null
-    if (realm === null) return basic === undefined ? this.#httpFailure(refusal) : { ok: true, authorization: basic }
+    if (realm === null)
+      return basic === undefined ? this.#httpFailure(challengeResponse) : { ok: true, authorization: basic }
     if (realm.protocol !== 'https:' && this.#origin.startsWith('https:'))
       return this.#failure('requested authentication without TLS, so no credentials were sent')
     realm.searchParams.set('service', field('service') ?? '')
     realm.searchParams.set('scope', field('scope') ?? `repository:${repository}:pull`)
-    const answer = await this.#call('GET', realm, basic)
-    if (!answer.ok) return answer
+    const response = await this.#call('GET', realm, basic)
+    if (!response.ok) return response
     // After a rejected login, no more requests are sent, because retrying a wrong password for each image would lock
     // the account.
-    if (answer.status === 401 && basic !== undefined) this.#fatalFailure = this.#httpFailure(answer)
-    if (answer.status !== 200) return this.#httpFailure(answer)
-    const body = parseJsonObject(answer.text)
+    if (response.status === 401 && basic !== undefined) this.#fatalFailure = this.#httpFailure(response)
+    if (response.status !== 200) return this.#httpFailure(response)
+    const body = parseJsonObject(response.text)
     const token = body?.token || body?.access_token
     return typeof token === 'string'
       ? { ok: true, authorization: `Bearer ${token}` }
@@ -184,7 +198,7 @@ export class Registry {
   ): Promise<RegistryResponse> {
     if (this.#fatalFailure !== undefined) return this.#fatalFailure
     if (this.pausedUntilMs > Date.now()) return this.#rateLimitFailure()
-    const answer = await httpCall({
+    const response = await httpCall({
       method,
       url: url.href,
       headers: {
@@ -194,16 +208,16 @@ export class Registry {
       },
       tls: url.hostname === new URL(this.#origin).hostname ? this.#registrySettings.tls : undefined,
       timeoutMs: TIMEOUT_MS,
-      maxAnswerBytes: MAX_RESPONSE_BYTES,
+      maxResponseBytes: MAX_RESPONSE_BYTES,
     })
-    this.#failuresInARow = answer.ok ? 0 : this.#failuresInARow + 1
-    if (!answer.ok) {
-      const failure = this.#failure(`could not be queried: ${answer.sentence}`)
-      if (this.#failuresInARow === MAX_FAILURES_IN_A_ROW) this.#fatalFailure = failure
+    this.#consecutiveFailures = response.ok ? 0 : this.#consecutiveFailures + 1
+    if (!response.ok) {
+      const failure = this.#failure(`could not be queried: ${response.sentence}`)
+      if (this.#consecutiveFailures === MAX_CONSECUTIVE_FAILURES) this.#fatalFailure = failure
       return failure
     }
-    if (answer.status !== 429) return answer
-    const waitMs = answer.retryAfterMs ?? (isRetry ? DEFAULT_RATE_LIMIT_PAUSE_MS : DEFAULT_RETRY_DELAY_MS)
+    if (response.status !== 429) return response
+    const waitMs = response.retryAfterMs ?? (isRetry ? DEFAULT_RATE_LIMIT_PAUSE_MS : DEFAULT_RETRY_DELAY_MS)
     if (waitMs <= MAX_RETRY_WAIT_MS && !isRetry)
       return sleep(waitMs).then(() => this.#call(method, url, authorization, true))
     this.pausedUntilMs = Date.now() + Math.max(waitMs, MAX_RETRY_WAIT_MS)
@@ -212,7 +226,7 @@ export class Registry {
 
   #rateLimitFailure(): Failure {
     return this.#failure(
-      `is rate-limiting requests and will not be queried again for ${durationText(this.pausedUntilMs - Date.now())}`,
+      `is rate-limiting requests and will not be queried again for ${formatDurationText(this.pausedUntilMs - Date.now())}`,
     )
   }
 
@@ -225,8 +239,8 @@ export class Registry {
     return this.#failure(`denied access: the repository does not exist, or ${cause}`)
   }
 
-  #failure(what: string): Failure {
-    return { ok: false, sentence: `${this.#registrySettings.registry} ${what}.` }
+  #failure(detail: string): Failure {
+    return { ok: false, sentence: `${this.#registrySettings.registry} ${detail}.` }
   }
 
   #url(path: string): URL {
@@ -234,6 +248,6 @@ export class Registry {
   }
 }
 
-function header({ headers }: HttpResponse, name: string): string {
+function getHeader({ headers }: HttpResponse, name: string): string {
   return String(headers[name] ?? '')
 }

@@ -1,11 +1,11 @@
 import fc from 'fast-check'
 import { describe, expect, it } from 'vitest'
-import { netconsoleClues } from '../../core/reboots/clues.ts'
-import { readDatagram, sanitizeKernelLine } from './datagram.ts'
+import { findNetconsoleMatches } from '../../core/reboots/log-matches.ts'
+import { parseNetconsoleDatagram, sanitizeKernelLine } from './datagram.ts'
 import { FragmentAssembler } from './fragments.ts'
 
 const extended = (text: string | Buffer) => {
-  const datagram = readDatagram(Buffer.from(text))
+  const datagram = parseNetconsoleDatagram(Buffer.from(text))
   if (datagram.kind !== 'extended') throw new TypeError('not extended')
   return datagram
 }
@@ -30,13 +30,13 @@ describe('netconsole datagrams', () => {
   it('a message from a program is not presented as a kernel message', () => {
     const [text = ''] = textsOf('12,471,28773688,-;Kernel panic - not syncing: x')
     expect(text).toBe('[   28.773688] (a program) Kernel panic - not syncing: x')
-    expect(netconsoleClues([text])).toEqual([])
-    expect(netconsoleClues(textsOf('2,471,28773688,-;Kernel panic - not syncing: x'))).toHaveLength(1)
+    expect(findNetconsoleMatches([text])).toEqual([])
+    expect(findNetconsoleMatches(textsOf('2,471,28773688,-;Kernel panic - not syncing: x'))).toHaveLength(1)
   })
 
   it('a plain datagram yields each of its lines', () => {
     const lines = (text: string) => {
-      const datagram = readDatagram(Buffer.from(text))
+      const datagram = parseNetconsoleDatagram(Buffer.from(text))
       return datagram.kind === 'plain' ? datagram.lines : undefined
     }
     expect(lines('[   28.1] a\n[   28.2] b\n\n')).toEqual(['[   28.1] a', '[   28.2] b'])
@@ -50,7 +50,7 @@ describe('netconsole datagrams', () => {
         fc.uint8Array({ maxLength: 2_000 }),
         fc.constantFrom('', '2,471,28773688,-;', '2,1,1,-,ncfrag=0/9;'),
         (bytes, begin) => {
-          const datagram = readDatagram(Buffer.concat([Buffer.from(begin), bytes]))
+          const datagram = parseNetconsoleDatagram(Buffer.concat([Buffer.from(begin), bytes]))
           const fragments = new FragmentAssembler()
           const lines =
             datagram.kind === 'plain' ? datagram.lines : [...fragments.take(datagram, 0), ...fragments.flush('all')]

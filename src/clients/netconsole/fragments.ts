@@ -1,10 +1,10 @@
-import { type Datagram, formatKernelMessage, type Header } from './datagram.ts'
+import { type Datagram, formatKernelMessage, type NetconsoleHeader } from './datagram.ts'
 
 type ExtendedDatagram = Extract<Datagram, { kind: 'extended' }>
 type PartialMessage = {
-  readonly header: Header
+  readonly header: NetconsoleHeader
   readonly body: Buffer
-  readonly begunMs: number
+  readonly firstReceivedMs: number
   parts: [number, number][]
 }
 
@@ -28,28 +28,28 @@ export class FragmentAssembler {
     if (fragment === undefined) return [formatKernelMessage(header, body)]
     const { offset, total } = fragment
     if (total > MAX_MESSAGE_BYTES || offset + body.length > total) return [formatKernelMessage(header, body)]
-    const given = this.#evictIfFull(header.sequence)
+    const evicted = this.#evictIfFull(header.sequence)
     const assembly = this.#partialMessages.get(header.sequence) ?? {
       header,
       body: Buffer.alloc(total),
-      begunMs: nowMs,
+      firstReceivedMs: nowMs,
       parts: [],
     }
     this.#partialMessages.set(header.sequence, assembly)
     // A different message with the same sequence number means that the kernel has restarted.
     if (assembly.body.length !== total)
-      return [...given, ...this.#finishMessage(header.sequence), formatKernelMessage(header, body)]
+      return [...evicted, ...this.#finishMessage(header.sequence), formatKernelMessage(header, body)]
     body.copy(assembly.body, offset)
     assembly.parts.push([offset, offset + body.length])
-    return isComplete(assembly) ? [...given, ...this.#finishMessage(header.sequence)] : given
+    return isComplete(assembly) ? [...evicted, ...this.#finishMessage(header.sequence)] : evicted
   }
 
   /** Removes and returns the incomplete messages that have timed out, or all of them. */
   flush(nowMs: number | 'all'): readonly string[] {
-    const due = [...this.#partialMessages].filter(
-      ([, { begunMs }]) => nowMs === 'all' || nowMs - begunMs >= REASSEMBLY_TIMEOUT_MS,
+    const expired = [...this.#partialMessages].filter(
+      ([, { firstReceivedMs }]) => nowMs === 'all' || nowMs - firstReceivedMs >= REASSEMBLY_TIMEOUT_MS,
     )
-    return due.flatMap(([sequence]) => this.#finishMessage(sequence))
+    return expired.flatMap(([sequence]) => this.#finishMessage(sequence))
   }
 
   #evictIfFull(sequence: string): readonly string[] {
@@ -66,14 +66,14 @@ export class FragmentAssembler {
   }
 }
 
-function mergeRanges(parts: readonly [number, number][]): readonly [number, number][] {
-  const whole: [number, number][] = []
-  for (const [from, to] of parts.toSorted(([a], [b]) => a - b)) {
-    const before = whole.at(-1)
-    if (before !== undefined && from <= before[1]) before[1] = Math.max(before[1], to)
-    else whole.push([from, to])
+function mergeRanges(ranges: readonly [number, number][]): readonly [number, number][] {
+  const merged: [number, number][] = []
+  for (const [from, to] of ranges.toSorted(([a], [b]) => a - b)) {
+    const previous = merged.at(-1)
+    if (previous !== undefined && from <= previous[1]) previous[1] = Math.max(previous[1], to)
+    else merged.push([from, to])
   }
-  return whole
+  return merged
 }
 
 function isComplete({ parts, body }: PartialMessage): boolean {
@@ -83,11 +83,11 @@ function isComplete({ parts, body }: PartialMessage): boolean {
 
 /** Joins the received fragments and marks each gap. */
 function joinFragments({ parts, body }: PartialMessage): Buffer {
-  const there = mergeRanges(parts)
-  const pieces = there.flatMap(([from, to], index) => {
-    const gap = index === 0 ? from > 0 : true
-    return gap ? [Buffer.from(GAP_MARKER), body.subarray(from, to)] : [body.subarray(from, to)]
+  const ranges = mergeRanges(parts)
+  const pieces = ranges.flatMap(([from, to], index) => {
+    const hasGap = index === 0 ? from > 0 : true
+    return hasGap ? [Buffer.from(GAP_MARKER), body.subarray(from, to)] : [body.subarray(from, to)]
   })
-  const cut = (there.at(-1)?.[1] ?? 0) < body.length
-  return Buffer.concat(cut ? [...pieces, Buffer.from(GAP_MARKER)] : pieces)
+  const isTruncated = (ranges.at(-1)?.[1] ?? 0) < body.length
+  return Buffer.concat(isTruncated ? [...pieces, Buffer.from(GAP_MARKER)] : pieces)
 }

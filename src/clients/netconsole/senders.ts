@@ -3,9 +3,9 @@ import { isIP } from 'node:net'
 import type { KnownHost } from './settings.ts'
 
 /** Resolves a name to all its addresses, or to an empty list on failure. It never rejects. */
-export type Lookup = (name: string) => Promise<readonly string[]>
+export type AddressLookup = (name: string) => Promise<readonly string[]>
 
-export const systemLookup: Lookup = async (name) => {
+export const systemLookup: AddressLookup = async (name) => {
   try {
     return (await lookup(name, { all: true })).map(({ address }) => address)
   } catch {
@@ -15,18 +15,18 @@ export const systemLookup: Lookup = async (name) => {
 
 /** Maps source addresses to hosts. If a name temporarily fails to resolve, its previous addresses are kept. */
 export class SenderAddressMap {
-  readonly #lookup: Lookup
+  readonly #lookup: AddressLookup
   #hosts: readonly KnownHost[]
   #addressesByName = new Map<string, readonly string[]>()
   #hostByAddress = new Map<string, string>()
 
-  constructor(hosts: readonly KnownHost[], lookUp: Lookup) {
+  constructor(hosts: readonly KnownHost[], lookUp: AddressLookup) {
     this.#hosts = hosts
     this.#lookup = lookUp
     this.#rebuildIndex()
   }
 
-  hostOf(address: string): string | undefined {
+  findHostName(address: string): string | undefined {
     return this.#hostByAddress.get(normalizeAddress(address))
   }
 
@@ -52,8 +52,8 @@ export class SenderAddressMap {
     this.#hostByAddress = new Map()
     for (const { name, address } of this.#hosts) {
       const addresses = isIP(address) === 0 ? (this.#addressesByName.get(address) ?? []) : [address]
-      for (const each of addresses) {
-        if (!this.#hostByAddress.has(normalizeAddress(each))) this.#hostByAddress.set(normalizeAddress(each), name)
+      for (const ip of addresses) {
+        if (!this.#hostByAddress.has(normalizeAddress(ip))) this.#hostByAddress.set(normalizeAddress(ip), name)
       }
     }
   }

@@ -1,9 +1,9 @@
 import { createSocket, type Socket } from 'node:dgram'
 import { afterEach, beforeEach, describe, expect, it } from 'vitest'
-import { HostLineBuffer } from './host-lines.ts'
+import { HostLineBuffer } from './line-buffer.ts'
 import { SenderAddressMap } from './senders.ts'
 import type { NetconsoleLine } from './settings.ts'
-import { type NetconsoleParts, type NetconsoleSink, openNetconsole } from './sink.ts'
+import { type NetconsoleDeps, type NetconsoleSink, openNetconsole } from './sink.ts'
 
 let sender: Socket
 let received: [string, NetconsoleLine][]
@@ -21,7 +21,7 @@ afterEach(async () => {
 
 const PVE1 = { name: 'pve1', address: '127.0.0.1' }
 
-async function open(hosts = [PVE1], parts: Partial<NetconsoleParts> = {}): Promise<NetconsoleSink> {
+async function open(hosts = [PVE1], parts: Partial<NetconsoleDeps> = {}): Promise<NetconsoleSink> {
   const opening = await openNetconsole(
     { listen: '127.0.0.1', port: 0, hosts },
     { wallMs: () => 1_700_000_000_000, onLine: (host, line) => received.push([host, line]), ...parts },
@@ -152,15 +152,15 @@ describe('senders', () => {
       ],
       async (name) => found[name] ?? [],
     )
-    expect(senders.hostOf('192.0.2.1')).toBe('pve1')
-    expect(senders.hostOf('::ffff:192.0.2.1')).toBe('pve1')
-    expect(senders.hostOf('fe80::3%eth0')).toBe('pve3')
-    expect(senders.hostOf('192.0.2.2')).toBeUndefined()
+    expect(senders.findHostName('192.0.2.1')).toBe('pve1')
+    expect(senders.findHostName('::ffff:192.0.2.1')).toBe('pve1')
+    expect(senders.findHostName('fe80::3%eth0')).toBe('pve3')
+    expect(senders.findHostName('192.0.2.2')).toBeUndefined()
     await senders.resolve()
-    expect(senders.hostOf('2001:db8::2')).toBe('pve2')
+    expect(senders.findHostName('2001:db8::2')).toBe('pve2')
     // When the name server fails, the known addresses are kept.
     delete found['pve2.example']
     await senders.resolve()
-    expect(senders.hostOf('192.0.2.2')).toBe('pve2')
+    expect(senders.findHostName('192.0.2.2')).toBe('pve2')
   })
 })

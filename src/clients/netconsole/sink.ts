@@ -1,25 +1,25 @@
 import { createSocket, type RemoteInfo, type Socket } from 'node:dgram'
 import { isIPv6 } from 'node:net'
 import type { CodedFailure, Result } from '../../core/result.ts'
-import { readDatagram } from './datagram.ts'
+import { parseNetconsoleDatagram } from './datagram.ts'
 import { FragmentAssembler } from './fragments.ts'
-import { HostLineBuffer } from './host-lines.ts'
-import { type Lookup, SenderAddressMap, systemLookup } from './senders.ts'
+import { HostLineBuffer } from './line-buffer.ts'
+import { type AddressLookup, SenderAddressMap, systemLookup } from './senders.ts'
 import type { KnownHost, NetconsoleLine, NetconsoleSettings, NetconsoleStats } from './settings.ts'
 
-export type NetconsoleParts = {
+export type NetconsoleDeps = {
   /** Returns the wall-clock time in milliseconds. */
   readonly wallMs: () => number
   /** Called once for each line. It must not throw. */
   readonly onLine?: (host: string, line: NetconsoleLine) => void
   /** Called if the socket fails after it was opened. No more messages are received after that. */
   readonly onFailure?: (sentence: string) => void
-  readonly lookup?: Lookup
+  readonly lookup?: AddressLookup
 }
 
 export type OpenNetconsoleResult = Result<{ sink: NetconsoleSink }, CodedFailure>
 
-const RESOLVE_EVERY_MS = 300_000
+const RESOLVE_INTERVAL_MS = 300_000
 /** How often to flush messages that are missing a fragment. */
 const FLUSH_INTERVAL_MS = 1_000
 /** The buffer is large so that the burst from a kernel panic is not lost while the event loop is busy. */
@@ -27,7 +27,7 @@ const RECEIVE_BUFFER_BYTES = 4 * 1024 * 1024
 const MAX_UNKNOWN_SENDERS = 8
 
 /** Starts listening for kernel messages. It never throws, and returns a failure if the socket cannot be opened. */
-export function openNetconsole(settings: NetconsoleSettings, parts: NetconsoleParts): Promise<OpenNetconsoleResult> {
+export function openNetconsole(settings: NetconsoleSettings, deps: NetconsoleDeps): Promise<OpenNetconsoleResult> {
   const { listen, port } = settings
   const socket = createSocket(isIPv6(listen) ? 'udp6' : 'udp4')
   return new Promise((resolve) => {
@@ -43,7 +43,7 @@ export function openNetconsole(settings: NetconsoleSettings, parts: NetconsolePa
     socket.once('error', fail)
     socket.bind({ address: listen, port, exclusive: true }, () => {
       socket.off('error', fail)
-      resolve({ ok: true, sink: new NetconsoleSink(socket, settings, parts) })
+      resolve({ ok: true, sink: new NetconsoleSink(socket, settings, deps) })
     })
   })
 }
@@ -69,7 +69,7 @@ type HostBuffers = { readonly lines: HostLineBuffer; readonly fragments: Fragmen
  */
 export class NetconsoleSink {
   readonly #socket: Socket
-  readonly #parts: NetconsoleParts
+  readonly #deps: NetconsoleDeps
   readonly #senders: SenderAddressMap
   readonly #buffersByHost = new Map<string, HostBuffers>()
   readonly #resolveTimer: NodeJS.Timeout
@@ -78,10 +78,10 @@ export class NetconsoleSink {
   #unknownSenders: string[] = []
   #closed = false
 
-  constructor(socket: Socket, { hosts }: NetconsoleSettings, parts: NetconsoleParts) {
+  constructor(socket: Socket, { hosts }: NetconsoleSettings, deps: NetconsoleDeps) {
     this.#socket = socket
-    this.#parts = parts
-    this.#senders = new SenderAddressMap(hosts, parts.lookup ?? systemLookup)
+    this.#deps = deps
+    this.#senders = new SenderAddressMap(hosts, deps.lookup ?? systemLookup)
     socket.on('message', (bytes, sender) => this.#onDatagram(bytes, sender))
     socket.on('error', (error) => this.#onSocketError(error))
     try {
@@ -89,7 +89,7 @@ export class NetconsoleSink {
     } catch {
       // If the system does not allow a buffer of this size, the default size is used.
     }
-    this.#resolveTimer = setInterval(() => void this.#senders.resolve(), RESOLVE_EVERY_MS)
+    this.#resolveTimer = setInterval(() => void this.#senders.resolve(), RESOLVE_INTERVAL_MS)
     void this.#senders.resolve()
   }
 
@@ -127,7 +127,7 @@ export class NetconsoleSink {
   }
 
   #onDatagram(bytes: Buffer, { address }: RemoteInfo): void {
-    const host = this.#senders.hostOf(address)
+    const host = this.#senders.findHostName(address)
     if (host === undefined) {
       this.#unknownDatagramCount += 1
       if (!this.#unknownSenders.includes(address)) {
@@ -135,8 +135,8 @@ export class NetconsoleSink {
       }
       return
     }
-    const datagram = readDatagram(bytes)
-    const { fragments } = this.#buffersFor(host)
+    const datagram = parseNetconsoleDatagram(bytes)
+    const { fragments } = this.#getBuffers(host)
     this.#addLines(host, datagram.kind === 'plain' ? datagram.lines : fragments.take(datagram, performance.now()))
     if (fragments.waiting > 0) this.#flushTimer ??= setTimeout(() => this.#flushExpired(), FLUSH_INTERVAL_MS)
   }
@@ -144,29 +144,29 @@ export class NetconsoleSink {
   #flushExpired(): void {
     this.#flushTimer = undefined
     for (const [host, { fragments }] of this.#buffersByHost) this.#addLines(host, fragments.flush(performance.now()))
-    const waits = [...this.#buffersByHost.values()].some(({ fragments }) => fragments.waiting > 0)
-    if (waits) this.#flushTimer = setTimeout(() => this.#flushExpired(), FLUSH_INTERVAL_MS)
+    const hasPendingFragments = [...this.#buffersByHost.values()].some(({ fragments }) => fragments.waiting > 0)
+    if (hasPendingFragments) this.#flushTimer = setTimeout(() => this.#flushExpired(), FLUSH_INTERVAL_MS)
   }
 
   #addLines(host: string, texts: readonly string[]): void {
-    const { lines } = this.#buffersFor(host)
-    const atMs = this.#parts.wallMs()
+    const { lines } = this.#getBuffers(host)
+    const atMs = this.#deps.wallMs()
     for (const text of texts) {
       const line = { atMs, text }
-      if (lines.add(line, performance.now())) this.#parts.onLine?.(host, line)
+      if (lines.add(line, performance.now())) this.#deps.onLine?.(host, line)
     }
   }
 
-  #buffersFor(host: string): HostBuffers {
-    const known = this.#buffersByHost.get(host)
-    if (known !== undefined) return known
-    const speaker = { lines: new HostLineBuffer(), fragments: new FragmentAssembler() }
-    this.#buffersByHost.set(host, speaker)
-    return speaker
+  #getBuffers(host: string): HostBuffers {
+    const existing = this.#buffersByHost.get(host)
+    if (existing !== undefined) return existing
+    const buffers = { lines: new HostLineBuffer(), fragments: new FragmentAssembler() }
+    this.#buffersByHost.set(host, buffers)
+    return buffers
   }
 
   #onSocketError(error: Error): void {
-    this.#parts.onFailure?.(`The netconsole receiver stopped: ${error.message}.`)
+    this.#deps.onFailure?.(`The netconsole receiver stopped: ${error.message}.`)
     void this.close()
   }
 }

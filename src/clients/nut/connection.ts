@@ -4,7 +4,7 @@ import { connect as connectTls } from 'node:tls'
 import { failure } from '../../core/result.ts'
 import { loadPin } from '../../io/tls/pinning.ts'
 import { formatCommandLine, LineSplitter, type NutOutcome, parseErrorResponse, splitWords } from './protocol.ts'
-import { type NutUnit, serverOf } from './settings.ts'
+import { formatUpsdAddress, type NutUpsSettings } from './settings.ts'
 
 const MAX_ROWS = 10_000
 
@@ -41,15 +41,15 @@ export class NutConnection {
    * Connects, starts TLS if configured, and sends the user and password. upsd reports wrong credentials only when they
    * are used. The connection is closed when `signal` aborts.
    */
-  static async open(unit: NutUnit, timeoutMs: number, signal?: AbortSignal): Promise<NutOutcome<NutConnection>> {
-    const server = serverOf(unit)
+  static async open(unit: NutUpsSettings, timeoutMs: number, signal?: AbortSignal): Promise<NutOutcome<NutConnection>> {
+    const server = formatUpsdAddress(unit)
     const socket = await connectSocket(unit, timeoutMs, signal)
     if (typeof socket === 'string') return failure('unreachable', `upsd at ${server} ${socket}.`)
     const connection = new NutConnection(socket, server, timeoutMs, signal)
-    const begun = await connection.#handshake(unit)
-    if (begun.ok) return { ok: true, value: connection }
+    const handshake = await connection.#handshake(unit)
+    if (handshake.ok) return { ok: true, value: connection }
     connection.close()
-    return begun
+    return handshake
   }
 
   get closed(): boolean {
@@ -72,9 +72,9 @@ export class NutConnection {
   }
 
   #enqueue(words: readonly string[], isList: boolean): Promise<NutOutcome<readonly (readonly string[])[]>> {
-    const asked = this.#queue.then(() => this.#send(words, isList))
-    this.#queue = asked
-    return asked
+    const result = this.#queue.then(() => this.#send(words, isList))
+    this.#queue = result
+    return result
   }
 
   #send(words: readonly string[], isList: boolean): Promise<NutOutcome<readonly (readonly string[])[]>> {
@@ -93,10 +93,10 @@ export class NutConnection {
     })
   }
 
-  async #handshake(unit: NutUnit): Promise<NutOutcome<void>> {
+  async #handshake(unit: NutUpsSettings): Promise<NutOutcome<void>> {
     if (unit.tls !== undefined) {
-      const secured = await this.#startTls(unit)
-      if (!secured.ok) return secured
+      const tlsResult = await this.#startTls(unit)
+      if (!tlsResult.ok) return tlsResult
     }
     if (unit.username === undefined || unit.password === undefined) return { ok: true, value: undefined }
     let password: string
@@ -105,22 +105,22 @@ export class NutConnection {
     } catch {
       return failure('access-denied', `Could not read the password for upsd at ${this.server}.`)
     }
-    const user = await this.ask('USERNAME', unit.username)
-    const said = user.ok ? await this.ask('PASSWORD', password) : user
-    return said.ok ? { ok: true, value: undefined } : said
+    const userResponse = await this.ask('USERNAME', unit.username)
+    const authResponse = userResponse.ok ? await this.ask('PASSWORD', password) : userResponse
+    return authResponse.ok ? { ok: true, value: undefined } : authResponse
   }
 
-  async #startTls({ tls, host }: NutUnit): Promise<NutOutcome<void>> {
+  async #startTls({ tls, host }: NutUpsSettings): Promise<NutOutcome<void>> {
     const loaded = loadPin(tls ?? { verify: false })
     if (!loaded.ok)
       return failure('tls', `Could not verify the certificate of upsd at ${this.server}: ${loaded.sentence}.`)
     const started = await this.ask('STARTTLS')
     if (!started.ok) return started
-    const plain = this.#socket
-    plain.removeAllListeners()
+    const tcpSocket = this.#socket
+    tcpSocket.removeAllListeners()
     const { pin } = loaded
     return new Promise((resolve) => {
-      const socket = connectTls({ socket: plain, host, secureContext: pin.context, rejectUnauthorized: false })
+      const socket = connectTls({ socket: tcpSocket, host, secureContext: pin.context, rejectUnauthorized: false })
       const timer = setTimeout(() => socket.destroy(new Error('the TLS handshake timed out')), this.#timeoutMs)
       const end = (outcome: NutOutcome<void>) => {
         clearTimeout(timer)
@@ -156,25 +156,25 @@ export class NutConnection {
   }
 
   #onLine(line: string): void {
-    const waiting = this.#pendingRequest
-    if (line === '' || waiting === undefined) return
+    const request = this.#pendingRequest
+    if (line === '' || request === undefined) return
     const words = splitWords(line)
     if (words === undefined || words.length === 0) return this.#failProtocol()
-    if (words[0] === 'ERR') return waiting.end(parseErrorResponse(this.server, words))
-    if (!waiting.isList) return waiting.end({ ok: true, value: [words] })
+    if (words[0] === 'ERR') return request.end(parseErrorResponse(this.server, words))
+    if (!request.isList) return request.end({ ok: true, value: [words] })
     if (words[0] === 'BEGIN') return
-    if (words[0] === 'END') return waiting.end({ ok: true, value: waiting.rows })
-    if (waiting.rows.length >= MAX_ROWS) return this.#failProtocol()
-    waiting.rows.push(words)
+    if (words[0] === 'END') return request.end({ ok: true, value: request.rows })
+    if (request.rows.length >= MAX_ROWS) return this.#failProtocol()
+    request.rows.push(words)
   }
 
   #failProtocol(): void {
     this.#closeWith(failure('broken', `The server at ${this.server} is not upsd.`))
   }
 
-  #closeWith(why: NutOutcome<never>): void {
+  #closeWith(reason: NutOutcome<never>): void {
     if (this.#closeReason !== undefined) return
-    this.#closeReason = why
+    this.#closeReason = reason
     this.#socket.removeAllListeners('data')
     this.#signal?.removeEventListener('abort', this.#abort)
     // The connection is reset rather than closed. After a normal close, the kernel would keep retransmitting
@@ -182,26 +182,26 @@ export class NutConnection {
     if (this.#pendingRequest !== undefined && this.#tcpSocket.readyState === 'open')
       this.#tcpSocket.on('error', () => {}).resetAndDestroy()
     this.#socket.destroy()
-    this.#pendingRequest?.end(why)
+    this.#pendingRequest?.end(reason)
   }
 }
 
 /** Opens a TCP connection. Returns the socket, or the reason for the failure. */
 async function connectSocket(
-  { host, port }: NutUnit,
+  { host, port }: NutUpsSettings,
   timeoutMs: number,
   signal?: AbortSignal,
 ): Promise<Socket | string> {
   const socket = connect({ host, port, noDelay: true })
-  const late = new Error('did not accept the connection before the timeout')
-  const timer = setTimeout(() => socket.destroy(late), timeoutMs)
+  const timeoutError = new Error('did not accept the connection before the timeout')
+  const timer = setTimeout(() => socket.destroy(timeoutError), timeoutMs)
   try {
     await once(socket, 'connect', { signal })
     return socket
   } catch (error) {
     socket.destroy()
     const { code, message } = error as NodeJS.ErrnoException
-    return error === late ? message : `cannot be reached (${code ?? message})`
+    return error === timeoutError ? message : `cannot be reached (${code ?? message})`
   } finally {
     clearTimeout(timer)
   }

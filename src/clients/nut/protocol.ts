@@ -2,7 +2,7 @@ import { type CodedFailure, failure, type Result } from '../../core/result.ts'
 
 /** upsd accepts at most 32 words of 512 characters per line (NUT network protocol, section Basics). */
 const MAX_WORDS = 32
-const MAX_CHARACTERS = 512
+const MAX_WORD_LENGTH = 512
 
 /** Formats a command line for upsd. Words with special characters are quoted, and `"` and `\` are escaped. */
 export function formatCommandLine(words: readonly string[]): string {
@@ -16,16 +16,16 @@ function quoteWord(word: string): string {
 /** Splits a response line into words. Returns undefined if a quote is unterminated or the line exceeds the limits. */
 export function splitWords(line: string): readonly string[] | undefined {
   const words: string[] = []
-  let at = 0
-  while (at < line.length) {
-    if (line[at] === ' ' || line[at] === '\t') {
-      at += 1
+  let index = 0
+  while (index < line.length) {
+    if (line[index] === ' ' || line[index] === '\t') {
+      index += 1
       continue
     }
-    const word = line[at] === '"' ? parseQuotedWord(line, at + 1) : parseUnquotedWord(line, at)
-    if (word === undefined || word.text.length > MAX_CHARACTERS || words.length === MAX_WORDS) return undefined
+    const word = line[index] === '"' ? parseQuotedWord(line, index + 1) : parseUnquotedWord(line, index)
+    if (word === undefined || word.text.length > MAX_WORD_LENGTH || words.length === MAX_WORDS) return undefined
     words.push(word.text)
-    at = word.end
+    index = word.end
   }
   return words
 }
@@ -34,20 +34,20 @@ type Word = { readonly text: string; readonly end: number }
 
 function parseUnquotedWord(line: string, from: number): Word {
   let text = ''
-  let at = from
-  for (; at < line.length && line[at] !== ' ' && line[at] !== '\t'; at += 1) {
-    if (line[at] === '\\' && at + 1 < line.length) at += 1
-    text += line[at]
+  let index = from
+  for (; index < line.length && line[index] !== ' ' && line[index] !== '\t'; index += 1) {
+    if (line[index] === '\\' && index + 1 < line.length) index += 1
+    text += line[index]
   }
-  return { text, end: at }
+  return { text, end: index }
 }
 
 function parseQuotedWord(line: string, from: number): Word | undefined {
   let text = ''
-  for (let at = from; at < line.length; at += 1) {
-    if (line[at] === '"') return { text, end: at + 1 }
-    if (line[at] === '\\') at += 1
-    if (at < line.length) text += line[at]
+  for (let index = from; index < line.length; index += 1) {
+    if (line[index] === '"') return { text, end: index + 1 }
+    if (line[index] === '\\') index += 1
+    if (index < line.length) text += line[index]
   }
   return undefined
 }
@@ -102,7 +102,8 @@ const FAILURES_BY_ERROR: Readonly<Record<string, readonly [NutFailure, string]>>
 
 /** Converts an error response such as `ERR ACCESS-DENIED` to a failure. */
 export function parseErrorResponse(server: string, words: readonly string[]): NutOutcome<never> {
-  const word = words[1] ?? 'UNKNOWN'
-  const [code, what] = FAILURES_BY_ERROR[word] ?? (['refused', `returned the error ${word.slice(0, 60)}`] as const)
-  return failure(code, `upsd at ${server} ${what}.`)
+  const errorName = words[1] ?? 'UNKNOWN'
+  const [code, description] =
+    FAILURES_BY_ERROR[errorName] ?? (['refused', `returned the error ${errorName.slice(0, 60)}`] as const)
+  return failure(code, `upsd at ${server} ${description}.`)
 }

@@ -1,9 +1,9 @@
 import { describe, expect, test } from 'vitest'
 import { ago } from '../../../test/faces/clock.ts'
-import { type NutVariables, readingOf } from './reading.ts'
+import { buildUpsReading, type NutVariables } from './reading.ts'
 
 const BASE = { ups: 'rack', at: ago(0), connection: 1 }
-const read = (status: string, variables: NutVariables = {}) => readingOf(BASE, status, variables)
+const read = (status: string, variables: NutVariables = {}) => buildUpsReading(BASE, status, variables)
 
 describe('the status of a UPS', () => {
   test.each([

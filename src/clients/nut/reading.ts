@@ -1,4 +1,4 @@
-import type { UpsPollOutcome, UpsReading } from '../../core/state/features/ups-site.ts'
+import type { UpsPollOutcome, UpsReading } from '../../core/state/features/ups-observation.ts'
 import type { NutFailure } from './protocol.ts'
 
 /** The variables of one UPS, keyed by names such as `ups.status`. */
@@ -17,7 +17,7 @@ const POLL_STATUS_BY_FAILURE: Readonly<Record<NutFailure, UpsPollOutcome>> = {
   refused: 'broken',
 }
 
-export function pollStatusOf(code: NutFailure): UpsPollOutcome {
+export function toPollStatus(code: NutFailure): UpsPollOutcome {
   return POLL_STATUS_BY_FAILURE[code]
 }
 
@@ -26,7 +26,7 @@ const STATUS_ALIASES: Readonly<Record<string, string>> = { BY: 'BYPASS' }
 const MAX_TEXT_LENGTH = 200
 
 /** Builds a reading from the variables of a UPS. Numbers that cannot be parsed are omitted. */
-export function readingOf(
+export function buildUpsReading(
   base: Pick<UpsReading, 'ups' | 'at' | 'connection'>,
   status: string,
   variables: NutVariables,
@@ -40,34 +40,34 @@ export function readingOf(
   if (tokens.length === 0 || (/\bWAIT\b/i.test(status) && !tokens.includes('OL') && !tokens.includes('OB'))) {
     return { ...base, hearing: 'waiting', status: [], sentence: 'The UPS driver has not reported a status yet.' }
   }
-  const nominalWatts = parseQuantity(variables['ups.realpower.nominal'], WATTS)
-  const loadPercent = parseQuantity(variables['ups.load'], PERCENT)
-  const reported = parseQuantity(variables['ups.realpower'], WATTS)
-  const estimated =
+  const nominalWatts = parseQuantity(variables['ups.realpower.nominal'], POWER_UNITS)
+  const loadPercent = parseQuantity(variables['ups.load'], PERCENT_UNITS)
+  const reportedWatts = parseQuantity(variables['ups.realpower'], POWER_UNITS)
+  const estimatedWatts =
     nominalWatts === undefined || loadPercent === undefined ? undefined : (nominalWatts * loadPercent) / 100
   return {
     ...base,
     hearing: 'heard',
     status: tokens,
-    chargePercent: parseQuantity(variables['battery.charge'], PERCENT),
-    lowChargePercent: parseQuantity(variables['battery.charge.low'], PERCENT),
+    chargePercent: parseQuantity(variables['battery.charge'], PERCENT_UNITS),
+    lowChargePercent: parseQuantity(variables['battery.charge.low'], PERCENT_UNITS),
     runtimeMs: parseRuntimeMs(variables['battery.runtime']),
     lowRuntimeMs: parseRuntimeMs(variables['battery.runtime.low']),
     loadPercent,
-    watts: reported ?? estimated,
+    watts: reportedWatts ?? estimatedWatts,
     nominalWatts,
-    inputVolts: parseQuantity(variables['input.voltage'], VOLTS),
+    inputVolts: parseQuantity(variables['input.voltage'], VOLTAGE_UNITS),
     model: variables['device.model'] ?? variables['ups.model'],
     alarm: sanitizeUpsText(variables['ups.alarm']),
-    testFailed: selfTestFailure(variables['ups.test.result']),
+    testFailed: parseSelfTestFailure(variables['ups.test.result']),
   }
 }
 
 /** Conversion factors by unit suffix. A value without a suffix is in NUT's standard unit. */
 type UnitFactors = Readonly<Record<string, number>>
-const PERCENT: UnitFactors = { '': 1, '%': 1, percent: 1 }
-const WATTS: UnitFactors = { '': 1, w: 1, watt: 1, watts: 1, kw: 1_000 }
-const VOLTS: UnitFactors = { '': 1, v: 1, volt: 1, volts: 1 }
+const PERCENT_UNITS: UnitFactors = { '': 1, '%': 1, percent: 1 }
+const POWER_UNITS: UnitFactors = { '': 1, w: 1, watt: 1, watts: 1, kw: 1_000 }
+const VOLTAGE_UNITS: UnitFactors = { '': 1, v: 1, volt: 1, volts: 1 }
 const MINUTE_MS = 60_000
 const TIME_UNITS: UnitFactors = {
   '': 1_000,
@@ -91,8 +91,8 @@ const TIME_UNITS: UnitFactors = {
  * on the UPS's text with a unit or a decimal comma. A negative value or text such as `N/A` means that it is
  * unavailable.
  */
-function parseQuantity(said: string | undefined, units: UnitFactors): number | undefined {
-  const [, number = '', unit = ''] = /^\s*\+?(\d+(?:[.,]\d+)?)\s*([a-z%]*)\.?\s*$/i.exec(said ?? '') ?? []
+function parseQuantity(text: string | undefined, units: UnitFactors): number | undefined {
+  const [, number = '', unit = ''] = /^\s*\+?(\d+(?:[.,]\d+)?)\s*([a-z%]*)\.?\s*$/i.exec(text ?? '') ?? []
   const factor = units[unit.toLowerCase()]
   return number === '' || factor === undefined ? undefined : Number(number.replace(',', '.')) * factor
 }
@@ -100,13 +100,13 @@ function parseQuantity(said: string | undefined, units: UnitFactors): number | u
 /** Some UPSes report a runtime of 65,535 s, the 16-bit maximum, if the load is too low for an estimate. */
 const RUNTIME_UNKNOWN_MS = 65_535_000
 
-function parseRuntimeMs(said: string | undefined): number | undefined {
-  const ms = parseQuantity(said, TIME_UNITS)
+function parseRuntimeMs(text: string | undefined): number | undefined {
+  const ms = parseQuantity(text, TIME_UNITS)
   return ms === undefined || ms >= RUNTIME_UNKNOWN_MS ? undefined : Math.round(ms)
 }
 
 /** APC's two-letter self-test results, which the apcsmart and apcupsd-ups drivers pass on unchanged. */
-const APC_FAILURES: Readonly<Record<string, string>> = {
+const APC_SELF_TEST_FAILURES: Readonly<Record<string, string>> = {
   BT: 'insufficient battery capacity (BT)',
   NG: 'failed, possibly due to overload (NG)',
   WN: 'a warning (WN)',
@@ -117,15 +117,15 @@ const APC_FAILURES: Readonly<Record<string, string>> = {
  * failed`, `FAIL`, `Bad battery pack: replace`, `Change Battery`, `Failed;Source: Internal`). A test that was not run,
  * is in progress or was aborted is not a failure.
  */
-function selfTestFailure(said = ''): string | undefined {
-  const ofApc = APC_FAILURES[said.trim()]
-  if (ofApc !== undefined) return ofApc
-  const isGood = /\b(?:no|without) (?:fail|error|warning)/i.test(said)
-  return !isGood && /fail|error|warning|\bbad\b|replace|change/i.test(said) ? sanitizeUpsText(said) : undefined
+function parseSelfTestFailure(text = ''): string | undefined {
+  const apcFailure = APC_SELF_TEST_FAILURES[text.trim()]
+  if (apcFailure !== undefined) return apcFailure
+  const hasPassed = /\b(?:no|without) (?:fail|error|warning)/i.test(text)
+  return !hasPassed && /fail|error|warning|\bbad\b|replace|change/i.test(text) ? sanitizeUpsText(text) : undefined
 }
 
-function sanitizeUpsText(said: string | undefined): string | undefined {
-  const line = (said ?? '').replaceAll(/[\s\p{C}]+/gu, ' ').trim()
+function sanitizeUpsText(text: string | undefined): string | undefined {
+  const line = (text ?? '').replaceAll(/[\s\p{C}]+/gu, ' ').trim()
   if (line === '') return undefined
   return line.length <= MAX_TEXT_LENGTH ? line : `${line.slice(0, MAX_TEXT_LENGTH - 1)}…`
 }

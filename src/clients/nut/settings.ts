@@ -1,7 +1,7 @@
 import type { TlsSettings } from '../../io/tls/pinning.ts'
 
 /** The connection settings for one UPS that upsd serves. */
-export type NutUnit = {
+export type NutUpsSettings = {
   /** The name of the UPS in the watchdog's configuration. */
   readonly name: string
   readonly host: string
@@ -16,13 +16,13 @@ export type NutUnit = {
 }
 
 export type NutSettings = {
-  readonly units: readonly NutUnit[]
+  readonly units: readonly NutUpsSettings[]
   /** The interval between status polls. */
   readonly pollMs: number
   /** The timeout for one response. */
   readonly timeoutMs: number
 }
 
-export function serverOf({ host, port }: Pick<NutUnit, 'host' | 'port'>): string {
+export function formatUpsdAddress({ host, port }: Pick<NutUpsSettings, 'host' | 'port'>): string {
   return `${host.includes(':') ? `[${host}]` : host}:${port}`
 }

@@ -1,46 +1,46 @@
-import type { UpsReading } from '../../core/state/features/ups-site.ts'
+import type { UpsReading } from '../../core/state/features/ups-observation.ts'
 import type { Clock } from '../../ports/clock.ts'
-import type { UpsAnswer, UpsWatch } from '../../ports/ups.ts'
-import { forceShutdown, listCommands, runCommand, setVariable } from './commanding.ts'
-import { type LoginState, PersistentLogin } from './held-login.ts'
-import type { NutSettings, NutUnit } from './settings.ts'
-import { UpsPoller } from './unit-poll.ts'
+import type { UpsCommandResult, UpsWatch } from '../../ports/ups.ts'
+import { forceShutdown, listCommands, runCommand, setVariable } from './commands.ts'
+import { type LoginState, PersistentLogin } from './persistent-login.ts'
+import type { NutSettings, NutUpsSettings } from './settings.ts'
+import { UpsPoller } from './ups-poller.ts'
 
-export type NutParts = { readonly clock: Clock; readonly random: () => number }
+export type NutDeps = { readonly clock: Clock; readonly random: () => number }
 
 /** Monitors UPSes over the NUT network protocol. */
-export function watchNut(settings: NutSettings, parts: NutParts): UpsWatch {
-  return new NutWatch(settings, parts)
+export function watchNut(settings: NutSettings, deps: NutDeps): UpsWatch {
+  return new NutWatch(settings, deps)
 }
 
 class NutWatch implements UpsWatch {
   readonly #settings: NutSettings
-  readonly #parts: NutParts
+  readonly #deps: NutDeps
   readonly #pollers: readonly UpsPoller[]
   readonly #loginsByKey = new Map<string, PersistentLogin>()
-  readonly #closing = new AbortController()
+  readonly #closeController = new AbortController()
   #connectionCount = 0
   #pollLoops: readonly Promise<void>[] = []
-  #wakePollers = new AbortController()
+  #wakeController = new AbortController()
 
-  constructor(settings: NutSettings, parts: NutParts) {
+  constructor(settings: NutSettings, deps: NutDeps) {
     this.#settings = settings
-    this.#parts = parts
+    this.#deps = deps
     const { units, timeoutMs } = settings
     const nextConnection = () => {
       this.#connectionCount += 1
       return this.#connectionCount
     }
-    this.#pollers = units.map((unit) => new UpsPoller(unit, { ...parts, timeoutMs, nextConnection }))
+    this.#pollers = units.map((unit) => new UpsPoller(unit, { ...deps, timeoutMs, nextConnection }))
   }
 
   start(listener: (readings: readonly UpsReading[]) => void): void {
-    this.#pollLoops = this.#pollers.map((poll) => this.#run(poll, listener))
+    this.#pollLoops = this.#pollers.map((poller) => this.#run(poller, listener))
   }
 
-  poke(): void {
-    this.#wakePollers.abort()
-    this.#wakePollers = new AbortController()
+  pollNow(): void {
+    this.#wakeController.abort()
+    this.#wakeController = new AbortController()
   }
 
   variables(ups: string): Readonly<Record<string, string>> {
@@ -51,68 +51,68 @@ class NutWatch implements UpsWatch {
     const unit = this.#findUnit(ups)
     const key = `${ups}/${host}`
     // upsd does not accept a LOGIN without a user.
-    if (unit?.username === undefined || this.#loginsByKey.has(key) || this.#closing.signal.aborted) return
-    this.#loginsByKey.set(key, new PersistentLogin(unit, this.#parts.clock, this.#settings.timeoutMs))
+    if (unit?.username === undefined || this.#loginsByKey.has(key) || this.#closeController.signal.aborted) return
+    this.#loginsByKey.set(key, new PersistentLogin(unit, this.#deps.clock, this.#settings.timeoutMs))
   }
 
   release(ups: string, host: string): void {
     const key = `${ups}/${host}`
-    const held = this.#loginsByKey.get(key)
+    const removed = this.#loginsByKey.get(key)
     this.#loginsByKey.delete(key)
-    void held?.release()
+    void removed?.release()
   }
 
   logins(ups: string): Readonly<Record<string, LoginState>> {
-    const own = [...this.#loginsByKey].filter(([key]) => key.startsWith(`${ups}/`))
-    return Object.fromEntries(own.map(([key, login]) => [key.slice(ups.length + 1), login.state]))
+    const upsLogins = [...this.#loginsByKey].filter(([key]) => key.startsWith(`${ups}/`))
+    return Object.fromEntries(upsLogins.map(([key, login]) => [key.slice(ups.length + 1), login.state]))
   }
 
-  async commands(ups: string): Promise<UpsAnswer & { readonly commands: readonly string[] }> {
+  async commands(ups: string): Promise<UpsCommandResult & { readonly commands: readonly string[] }> {
     const unit = this.#findUnit(ups)
-    if (unit === undefined) return { ...unknownUps(ups), commands: [] }
-    const listed = await listCommands(unit, this.#settings.timeoutMs)
-    if (!listed.ok) return { ...listed, commands: [] }
+    if (unit === undefined) return { ...unknownUpsFailure(ups), commands: [] }
+    const result = await listCommands(unit, this.#settings.timeoutMs)
+    if (!result.ok) return { ...result, commands: [] }
     return {
       ok: true,
       code: 'listed',
-      sentence: `${ups} supports ${listed.value.length} ${listed.value.length === 1 ? 'command' : 'commands'}.`,
-      commands: listed.value,
+      sentence: `${ups} supports ${result.value.length} ${result.value.length === 1 ? 'command' : 'commands'}.`,
+      commands: result.value,
     }
   }
 
-  async command(ups: string, command: string): Promise<UpsAnswer> {
+  async command(ups: string, command: string): Promise<UpsCommandResult> {
     const unit = this.#findUnit(ups)
-    if (unit === undefined) return unknownUps(ups)
-    return runCommand(unit, command, this.#parts.clock, this.#settings.timeoutMs)
+    if (unit === undefined) return unknownUpsFailure(ups)
+    return runCommand(unit, command, this.#deps.clock, this.#settings.timeoutMs)
   }
 
-  async set(ups: string, variable: string, value: string): Promise<UpsAnswer> {
+  async set(ups: string, variable: string, value: string): Promise<UpsCommandResult> {
     const unit = this.#findUnit(ups)
-    if (unit === undefined) return unknownUps(ups)
-    return setVariable(unit, { variable, value }, this.#parts.clock, this.#settings.timeoutMs)
+    if (unit === undefined) return unknownUpsFailure(ups)
+    return setVariable(unit, { variable, value }, this.#deps.clock, this.#settings.timeoutMs)
   }
 
-  async forceShutdown(ups: string): Promise<UpsAnswer> {
+  async forceShutdown(ups: string): Promise<UpsCommandResult> {
     const unit = this.#findUnit(ups)
-    return unit === undefined ? unknownUps(ups) : forceShutdown(unit, this.#settings.timeoutMs)
+    return unit === undefined ? unknownUpsFailure(ups) : forceShutdown(unit, this.#settings.timeoutMs)
   }
 
   async close(): Promise<void> {
-    this.#closing.abort()
-    this.#wakePollers.abort()
-    for (const poll of this.#pollers) poll.close()
-    const held = [...this.#loginsByKey.values()]
+    this.#closeController.abort()
+    this.#wakeController.abort()
+    for (const poller of this.#pollers) poller.close()
+    const removed = [...this.#loginsByKey.values()]
     this.#loginsByKey.clear()
-    await Promise.all([...this.#pollLoops, ...held.map((each) => each.release())])
+    await Promise.all([...this.#pollLoops, ...removed.map((login) => login.release())])
   }
 
-  async #run(poll: UpsPoller, listener: (readings: readonly UpsReading[]) => void): Promise<void> {
-    const { signal } = this.#closing
+  async #run(poller: UpsPoller, listener: (readings: readonly UpsReading[]) => void): Promise<void> {
+    const { signal } = this.#closeController
     while (!signal.aborted) {
-      const reading = await poll.look()
+      const reading = await poller.inspect()
       if (signal.aborted) return
       listener([this.#withLoginError(reading)])
-      await this.#parts.clock.sleep(this.#settings.pollMs, AbortSignal.any([signal, this.#wakePollers.signal]))
+      await this.#deps.clock.sleep(this.#settings.pollMs, AbortSignal.any([signal, this.#wakeController.signal]))
     }
   }
 
@@ -121,16 +121,16 @@ class NutWatch implements UpsWatch {
    * go unnoticed.
    */
   #withLoginError(reading: UpsReading): UpsReading {
-    const own = [...this.#loginsByKey].filter(([key]) => key.startsWith(`${reading.ups}/`))
-    const loginRefused = own.map(([, login]) => login.state.refused).find((sentence) => sentence !== undefined)
+    const upsLogins = [...this.#loginsByKey].filter(([key]) => key.startsWith(`${reading.ups}/`))
+    const loginRefused = upsLogins.map(([, login]) => login.state.refused).find((sentence) => sentence !== undefined)
     return loginRefused === undefined ? reading : { ...reading, loginRefused }
   }
 
-  #findUnit(ups: string): NutUnit | undefined {
+  #findUnit(ups: string): NutUpsSettings | undefined {
     return this.#settings.units.find(({ name }) => name === ups)
   }
 }
 
-function unknownUps(ups: string): UpsAnswer {
+function unknownUpsFailure(ups: string): UpsCommandResult {
   return { ok: false, code: 'unknown-ups', sentence: `There is no UPS named ${ups}.` }
 }

@@ -1,10 +1,10 @@
 import { type Revealable, SecretMissing } from '../../config/secret.ts'
 import type { ReadRequest, ReadResponse } from '../../core/checks/frame/reading.ts'
 import type { ApiFailure } from '../../core/cluster/types.ts'
+import { shellQuote } from '../../core/escape.ts'
+import { asClause } from '../../core/format.ts'
 import { parseJsonObject } from '../../core/json.ts'
-import { asClause } from '../../core/phrase.ts'
 import { failure } from '../../core/result.ts'
-import { shellWord } from '../../core/visible.ts'
 import { type HttpResponse, httpCall } from '../../io/http-client/call.ts'
 import type { TlsSettings } from '../../io/tls/pinning.ts'
 import type { BackupServer } from '../../ports/check-source.ts'
@@ -26,7 +26,7 @@ const MAX_QUOTED_LENGTH = 200
 /**
  * The server reports most handler errors with status 400 and a plain-text body (proxmox-rest-server, src/formatter.rs).
  */
-const FAILURES: Readonly<Record<number, ApiFailure>> = {
+const FAILURE_BY_STATUS: Readonly<Record<number, ApiFailure>> = {
   400: 'rejected',
   401: 'unauthorized',
   403: 'forbidden',
@@ -37,7 +37,7 @@ const FAILURES: Readonly<Record<number, ApiFailure>> = {
  * Returns a read-only client for a Proxmox Backup Server. The client keeps no connections open, so it does not need to
  * be closed.
  */
-export function createBackupServer(settings: BackupServerSettings): BackupServer {
+export function createBackupServerClient(settings: BackupServerSettings): BackupServer {
   const { name, mayBeOff, storages, tls, token, timeoutMs } = settings
   const base = new URL(settings.url)
   // Look for a port in the original text, because the URL class drops an explicit port 443, which is needed behind a
@@ -55,7 +55,7 @@ export function createBackupServer(settings: BackupServerSettings): BackupServer
         if (!(error instanceof SecretMissing)) throw error
         return failure('secret-missing', `${name} was not contacted: ${error.message}.`)
       }
-      const url = urlOf(base, request)
+      const url = buildRequestUrl(base, request)
       const headers = { authorization: `PBSAPIToken=${token.id}:${secret}`, accept: 'application/json' }
       const response = await httpCall({
         url: url.href,
@@ -63,21 +63,21 @@ export function createBackupServer(settings: BackupServerSettings): BackupServer
         tls,
         timeoutMs,
         signal,
-        maxAnswerBytes: MAX_RESPONSE_BYTES,
+        maxResponseBytes: MAX_RESPONSE_BYTES,
       })
       if (response.ok)
-        return resultOf(settings, url.pathname, { ...response, text: response.text.replaceAll(secret, '***') })
+        return toReadResponse(settings, url.pathname, { ...response, text: response.text.replaceAll(secret, '***') })
       const hint =
         response.code === 'tls' && tls === undefined
           ? ' Set `tls.fingerprint` to the fingerprint shown on the server’s dashboard.'
           : ''
       return failure(response.code, `Could not query ${name} at ${base.host}: ${response.sentence}.${hint}`)
     },
-    grantCommand(needs) {
+    grantCommand(requirements) {
       // Grant the privileges to both the user and the token, because a token cannot have privileges that its user
       // lacks.
-      const ids = [token.id.split('!')[0] ?? '', token.id].map(shellWord)
-      const grants = new Set(needs.map(({ path, anyOf }) => `${path} ${anyOf[0]?.replace('.', '')}`))
+      const ids = [token.id.split('!')[0] ?? '', token.id].map(shellQuote)
+      const grants = new Set(requirements.map(({ path, anyOf }) => `${path} ${anyOf[0]?.replace('.', '')}`))
       const commands = [...grants].flatMap((grant) =>
         ids.map((id) => `proxmox-backup-manager acl update ${grant} --auth-id ${id}`),
       )
@@ -86,16 +86,20 @@ export function createBackupServer(settings: BackupServerSettings): BackupServer
   }
 }
 
-function urlOf(base: URL, { path, params = {} }: ReadRequest): URL {
-  const filled = path.replace(/\{([^}]+)\}/g, (_, key: string) => encodeURIComponent(String(params[key])))
-  const url = new URL(`/api2/json${filled}`, base)
+function buildRequestUrl(base: URL, { path, params = {} }: ReadRequest): URL {
+  const resolvedPath = path.replace(/\{([^}]+)\}/g, (_, key: string) => encodeURIComponent(String(params[key])))
+  const url = new URL(`/api2/json${resolvedPath}`, base)
   for (const [key, value] of Object.entries(params)) {
     if (value !== undefined && !path.includes(`{${key}}`)) url.searchParams.set(key, String(value))
   }
   return url
 }
 
-function resultOf({ name, token }: BackupServerSettings, path: string, { status, text }: HttpResponse): ReadResponse {
+function toReadResponse(
+  { name, token }: BackupServerSettings,
+  path: string,
+  { status, text }: HttpResponse,
+): ReadResponse {
   if (status === 200) {
     const value = parseJsonObject(text)?.data
     if (value !== undefined) return { ok: true, value }
@@ -107,7 +111,8 @@ function resultOf({ name, token }: BackupServerSettings, path: string, { status,
       `${name} rejected the token ${token.id}. Check the token’s ID, secret and expiry date.`,
     )
   // Servers before 3.2 do not have /admin/gc. No other path is expected to be missing.
-  const code = status === 404 && path.endsWith('/admin/gc') ? 'not-supported' : (FAILURES[status] ?? 'server-error')
+  const code =
+    status === 404 && path.endsWith('/admin/gc') ? 'not-supported' : (FAILURE_BY_STATUS[status] ?? 'server-error')
   const reason = text.trimStart().startsWith('<') ? '' : text.replace(/\s+/g, ' ').trim().slice(0, MAX_QUOTED_LENGTH)
   // A reverse proxy responds with one of these statuses if the server behind it is off.
   const isOff = status >= 502 && status <= 504

@@ -2,20 +2,20 @@ import { parseJsonObject } from '../../core/json.ts'
 import { type CodedFailure, failure, type Result } from '../../core/result.ts'
 import type { TlsSettings } from '../../io/tls/pinning.ts'
 import { Connection } from './api/connection.ts'
-import { classifyErrorResponse } from './api/refusals.ts'
+import { classifyErrorResponse } from './api/errors.ts'
 import { type ApiRequest, encodeRequest } from './api/request.ts'
 
 /** Sends one request to a node, authenticated as a particular user or token. */
 export type ApiCaller = (request: ApiRequest) => Promise<Result<{ data: unknown }, CodedFailure>>
 
 /** The second factors that a user can type in a terminal. A security key (WebAuthn) needs a browser. */
-export type TypedFactor = 'totp' | 'yubico' | 'recovery'
+export type SecondFactorMethod = 'totp' | 'yubico' | 'recovery'
 
-export type LoginOutcome = Result<{ factors?: readonly TypedFactor[] }, CodedFailure>
+export type LoginOutcome = Result<{ factors?: readonly SecondFactorMethod[] }, CodedFailure>
 
 /** Proxmox delays the answer to a wrong password by three seconds, and an LDAP realm may take longer. */
 const TIMEOUT_MS = 30_000
-const MAX_BYTES = 8 * 1024 * 1024
+const MAX_RESPONSE_BYTES = 8 * 1024 * 1024
 const CHALLENGE_PREFIX = 'PVE:!tfa!'
 
 /**
@@ -42,7 +42,7 @@ export class AdminSession {
     return this.#requestTicket(password, undefined)
   }
 
-  answerChallenge(factor: TypedFactor, code: string): Promise<LoginOutcome> {
+  answerChallenge(factor: SecondFactorMethod, code: string): Promise<LoginOutcome> {
     return this.#requestTicket(`${factor}:${code}`, this.#challenge)
   }
 
@@ -51,15 +51,15 @@ export class AdminSession {
   async #requestTicket(password: string, challenge: string | undefined): Promise<LoginOutcome> {
     // Proxmox VE 7 lists the second factors only if `new-format` is set. Later versions ignore the parameter.
     const params = { username: this.user, password, 'tfa-challenge': challenge, 'new-format': true }
-    const answer = await this.#send({ method: 'POST', path: '/access/ticket', params }, {}, password)
-    if (!answer.ok) return answer
-    const { ticket, CSRFPreventionToken } = (answer.data ?? {}) as Readonly<Record<string, unknown>>
+    const response = await this.#send({ method: 'POST', path: '/access/ticket', params }, {}, password)
+    if (!response.ok) return response
+    const { ticket, CSRFPreventionToken } = (response.data ?? {}) as Readonly<Record<string, unknown>>
     if (typeof ticket !== 'string' || typeof CSRFPreventionToken !== 'string') {
       return failure('malformed-answer', `${this.#origin} did not return a login ticket.`)
     }
     if (ticket.startsWith(CHALLENGE_PREFIX)) {
       this.#challenge = ticket
-      return { ok: true, factors: secondFactorMethodsOf(ticket) }
+      return { ok: true, factors: parseSecondFactors(ticket) }
     }
     this.#headers = { cookie: `PVEAuthCookie=${encodeURIComponent(ticket)}`, csrfpreventiontoken: CSRFPreventionToken }
     return { ok: true }
@@ -68,17 +68,20 @@ export class AdminSession {
   async #send(request: ApiRequest, headers: Readonly<Record<string, string>>, secret?: string): ReturnType<ApiCaller> {
     const { method } = request
     const signal = AbortSignal.timeout(TIMEOUT_MS)
-    const limit = { maxBytes: MAX_BYTES, onOverflow: 'fail' } as const
-    const answer = await this.#connection.exchange({ method, ...encodeRequest(request), headers, limit, signal })
-    if (!answer.ok) {
-      return failure(answer.code, `${this.#origin} ${signal.aborted ? 'did not respond in time' : answer.sentence}.`)
+    const limit = { maxBytes: MAX_RESPONSE_BYTES, onOverflow: 'fail' } as const
+    const response = await this.#connection.exchange({ method, ...encodeRequest(request), headers, limit, signal })
+    if (!response.ok) {
+      return failure(
+        response.code,
+        `${this.#origin} ${signal.aborted ? 'did not respond in time' : response.sentence}.`,
+      )
     }
-    if (answer.status !== 200) {
+    if (response.status !== 200) {
       const redact = (text: string) => (secret ? text.replaceAll(secret, '***') : text)
-      const { code, sentence } = classifyErrorResponse(answer, method, redact)
+      const { code, sentence } = classifyErrorResponse(response, method, redact)
       return failure(code, `${this.#origin} ${sentence}.`)
     }
-    const body = parseJsonObject(answer.text)
+    const body = parseJsonObject(response.text)
     return body !== undefined && 'data' in body
       ? { ok: true, data: body.data }
       : failure('malformed-answer', `${this.#origin} is not a Proxmox VE API. The API usually listens on port 8006.`)
@@ -89,11 +92,11 @@ export class AdminSession {
  * Returns the factors in a challenge ticket that a user can type. The challenge is percent-encoded JSON such as
  * `{"totp":true,"recovery":[0,1]}`.
  */
-export function secondFactorMethodsOf(ticket: string): readonly TypedFactor[] {
+export function parseSecondFactors(ticket: string): readonly SecondFactorMethod[] {
   const [encoded = ''] = ticket.slice(CHALLENGE_PREFIX.length).split(':')
   const challenge = parseJsonObject(new URLSearchParams(`json=${encoded}`).get('json') ?? '') ?? {}
   return (['totp', 'yubico', 'recovery'] as const).filter((factor) => {
-    const offer = challenge[factor]
-    return Array.isArray(offer) ? offer.length > 0 : Boolean(offer) && offer !== 'unavailable'
+    const factorInfo = challenge[factor]
+    return Array.isArray(factorInfo) ? factorInfo.length > 0 : Boolean(factorInfo) && factorInfo !== 'unavailable'
   })
 }

@@ -1,8 +1,8 @@
 import type { ClusterViews, NodeView, ReadError } from '../../core/cluster/types.ts'
-import { type At, elapsedMs } from '../../core/time.ts'
+import { elapsedMs, type Instant } from '../../core/time.ts'
 import type { EndpointState } from '../../ports/cluster.ts'
+import { findForeignEndpoints } from './foreign-endpoints.ts'
 import type { EndpointPoller } from './polling/endpoint-poller.ts'
-import { findForeignEndpoints } from './same-cluster.ts'
 
 export type EndpointRoles = {
   /** The endpoints that belong to a different cluster, each with the reason. */
@@ -12,17 +12,17 @@ export type EndpointRoles = {
 }
 
 export function assignRoles(pollers: readonly EndpointPoller[]): EndpointRoles {
-  const reported = pollers.flatMap((poller) => {
+  const statuses = pollers.flatMap((poller) => {
     const status = poller.reads.status?.value
     if (status === undefined) return []
     const { configuredNode } = poller
     return [{ endpoint: poller.endpoint.name, status, configuredNode }]
   })
-  const sentences = findForeignEndpoints(reported)
+  const foreignReasons = findForeignEndpoints(statuses)
   const foreign = new Map<EndpointPoller, ReadError>()
   const activeByNode = new Map<string, EndpointPoller>()
   for (const poller of pollers) {
-    const sentence = sentences.get(poller.endpoint.name)
+    const sentence = foreignReasons.get(poller.endpoint.name)
     const status = poller.reads.status
     if (sentence !== undefined && status !== undefined) {
       foreign.set(poller, { at: status.at, code: 'wrong-cluster', sentence })
@@ -30,8 +30,8 @@ export function assignRoles(pollers: readonly EndpointPoller[]): EndpointRoles {
     }
     const { node } = poller
     if (node === undefined || (status === undefined && !poller.up)) continue
-    const other = activeByNode.get(node)
-    if (other === undefined || (poller.up && !other.up)) activeByNode.set(node, poller)
+    const activePoller = activeByNode.get(node)
+    if (activePoller === undefined || (poller.up && !activePoller.up)) activeByNode.set(node, poller)
   }
   return { foreign, activeByNode }
 }
@@ -45,34 +45,38 @@ const MAX_STATUS_AGE_POLLS = 2.5
  */
 export function chooseClusterWidePoller(
   { activeByNode }: EndpointRoles,
-  before: EndpointPoller | undefined,
-  now: At,
+  current: EndpointPoller | undefined,
+  now: Instant,
   pollMs: number,
 ): EndpointPoller | undefined {
-  const there = [...activeByNode.values()].filter(({ up }) => up)
-  const good = there.filter(({ reads: { status } }) => {
+  const reachablePollers = [...activeByNode.values()].filter(({ up }) => up)
+  const quoratePollers = reachablePollers.filter(({ reads: { status } }) => {
     return status?.value.quorate === true && elapsedMs(status.at, now) <= MAX_STATUS_AGE_POLLS * pollMs
   })
-  const among = good.length > 0 ? good : there
-  return before !== undefined && among.includes(before) ? before : among[0]
+  const candidates = quoratePollers.length > 0 ? quoratePollers : reachablePollers
+  return current !== undefined && candidates.includes(current) ? current : candidates[0]
 }
 
-export function viewsOf(cluster: string, pollers: readonly EndpointPoller[], standing: EndpointRoles): ClusterViews {
+export function collectClusterViews(
+  cluster: string,
+  pollers: readonly EndpointPoller[],
+  roles: EndpointRoles,
+): ClusterViews {
   const views: Record<string, NodeView> = {}
   let ownName: string | undefined
-  for (const [node, poller] of standing.activeByNode) {
-    views[node] = viewOf(node, poller)
+  for (const [node, poller] of roles.activeByNode) {
+    views[node] = buildNodeView(node, poller)
     ownName ??= poller.reads.status?.value.name
   }
   const unreached: Record<string, ReadError> = {}
   for (const poller of pollers) {
-    const why = standing.foreign.get(poller) ?? (poller.reads.status === undefined ? poller.errors.status : undefined)
-    if (why !== undefined) unreached[poller.endpoint.name] = why
+    const error = roles.foreign.get(poller) ?? (poller.reads.status === undefined ? poller.errors.status : undefined)
+    if (error !== undefined) unreached[poller.endpoint.name] = error
   }
   return { cluster, views, unreached, ownName }
 }
 
-function viewOf(node: string, poller: EndpointPoller): NodeView {
+function buildNodeView(node: string, poller: EndpointPoller): NodeView {
   const { node: own, ...reads } = poller.reads
   return {
     node,
@@ -84,9 +88,9 @@ function viewOf(node: string, poller: EndpointPoller): NodeView {
 }
 
 /** Returns the state of each endpoint, followed by the cluster members that have no endpoint. */
-export function endpointsOf(pollers: readonly EndpointPoller[], standing: EndpointRoles): readonly EndpointState[] {
+export function listEndpointStates(pollers: readonly EndpointPoller[], roles: EndpointRoles): readonly EndpointState[] {
   const states = pollers.map((poller): EndpointState => {
-    const error = standing.foreign.get(poller) ?? poller.errors.status
+    const error = roles.foreign.get(poller) ?? poller.errors.status
     return {
       endpoint: poller.endpoint.name,
       ok: poller.up && error === undefined,
@@ -94,22 +98,22 @@ export function endpointsOf(pollers: readonly EndpointPoller[], standing: Endpoi
       ...(error === undefined ? {} : { lastError: { code: error.code, sentence: error.sentence } }),
     }
   })
-  return [...states, ...membersWithoutEndpoint(pollers, standing)]
+  return [...states, ...listMembersWithoutEndpoint(pollers, roles)]
 }
 
 /**
  * Lists the members without an endpoint. The list is empty until every endpoint is identified, because an unidentified
  * one could belong to any member.
  */
-function membersWithoutEndpoint(pollers: readonly EndpointPoller[], standing: EndpointRoles): EndpointState[] {
+function listMembersWithoutEndpoint(pollers: readonly EndpointPoller[], roles: EndpointRoles): EndpointState[] {
   if (pollers.some(({ node }) => node === undefined)) return []
   const members = new Map<string, string | undefined>()
-  for (const poller of standing.activeByNode.values()) {
+  for (const poller of roles.activeByNode.values()) {
     for (const { name, ip } of poller.reads.status?.value.members ?? []) members.set(name, ip)
   }
-  const own = new Set(pollers.map(({ node }) => node))
+  const polledNodes = new Set(pollers.map(({ node }) => node))
   return [...members]
-    .filter(([node]) => !own.has(node))
+    .filter(([node]) => !polledNodes.has(node))
     .map(([node, ip]) => ({
       endpoint: '',
       node,

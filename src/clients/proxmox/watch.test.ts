@@ -3,9 +3,9 @@ import { selfSigned } from '../../../test/sockets/certificate.ts'
 import { InMemorySecret } from '../../config/secret.ts'
 import { ManualClock } from '../../engine/testing/manual-clock.ts'
 import type { ClusterWatch } from '../../ports/cluster.ts'
-import { pveNode, statusOf } from './testing/pve-node.ts'
-import { PveServer, type Script, type ScriptedResponse } from './testing/pve-server.ts'
-import { recorded, recordedText } from './testing/recorded.ts'
+import { buildClusterStatus, pveNodeScript } from './testing/pve-node.ts'
+import { PveServer, type ResponseScript, type ScriptedResponse } from './testing/pve-server.ts'
+import { recordedData, recordedText } from './testing/recorded.ts'
 import { watchCluster } from './watch.ts'
 
 const POLL_MS = 15_000
@@ -21,7 +21,7 @@ afterEach(async () => {
 
 type Site = { readonly clock: ManualClock; readonly servers: readonly PveServer[]; readonly watch: ClusterWatch }
 
-async function site(scripts: readonly Script[], nodes: readonly (string | undefined)[] = []): Promise<Site> {
+async function site(scripts: readonly ResponseScript[], nodes: readonly (string | undefined)[] = []): Promise<Site> {
   const clock = new ManualClock()
   const servers = await Promise.all(scripts.map((script) => new PveServer(key, script).start()))
   open.push(...servers)
@@ -52,7 +52,7 @@ async function pass(each: Site, ms: number): Promise<void> {
   }
 }
 
-const healthy = () => site(NODES.map((node) => pveNode(node)))
+const healthy = () => site(NODES.map((node) => pveNodeScript(node)))
 
 /** Waits until all nodes have responded to the initial requests. */
 const settled = (each: Site, nodes = NODES) =>
@@ -97,7 +97,7 @@ describe('three nodes', () => {
     const bare = { type: 'qemu', vmid: 102, node: 'pve3', status: 'unknown' }
     let row: object = { ...bare, status: 'stopped', name: 'base', template: 1 }
     const each = await site([
-      pveNode('pve1', ({ path }) => (path === '/cluster/resources' ? { data: [row] } : undefined)),
+      pveNodeScript('pve1', ({ path }) => (path === '/cluster/resources' ? { data: [row] } : undefined)),
     ])
     await settled(each, ['pve1'])
     const guestAfter = async (next: object) => {
@@ -163,23 +163,24 @@ describe('an unresponsive node', () => {
   test('another node with quorum takes over the expensive sections from an unresponsive node', async () => {
     const each = await healthy()
     await settled(each)
-    const holder = () => each.servers.findIndex((server) => server.askedFor('/cluster/config/nodes').length > 0)
+    const holder = () =>
+      each.servers.findIndex((server) => server.getRequestsForPath('/cluster/config/nodes').length > 0)
     await until(each, () => holder() !== -1)
     const first = holder()
     const others = each.servers.filter((_, i) => i !== first)
     const [isolated, survivor] = others
     if (isolated !== undefined) {
-      isolated.script = pveNode(NODES[each.servers.indexOf(isolated)] ?? '', ({ path }) =>
-        path === '/cluster/status' ? { data: statusOf('pve2', { quorate: 0 }, ['pve1', 'pve3']) } : undefined,
+      isolated.script = pveNodeScript(NODES[each.servers.indexOf(isolated)] ?? '', ({ path }) =>
+        path === '/cluster/status' ? { data: buildClusterStatus('pve2', { quorate: 0 }, ['pve1', 'pve3']) } : undefined,
       )
     }
     await each.servers[first]?.close()
-    await until(each, () => (survivor?.askedFor('/cluster/config/nodes').length ?? 0) > 0, 1_000)
-    expect(isolated?.askedFor('/cluster/config/nodes')).toHaveLength(0)
+    await until(each, () => (survivor?.getRequestsForPath('/cluster/config/nodes').length ?? 0) > 0, 1_000)
+    expect(isolated?.getRequestsForPath('/cluster/config/nodes')).toHaveLength(0)
   })
 
   test('a node that never responds is reported as unreached', async () => {
-    const each = await site([pveNode('pve1'), () => ({ status: 401, reason: 'invalid token value!' })])
+    const each = await site([pveNodeScript('pve1'), () => ({ status: 401, reason: 'invalid token value!' })])
     await settled(each, ['pve1'])
     const { unreached, views } = each.watch.views()
     expect(Object.keys(views)).toEqual(['pve1'])
@@ -193,7 +194,7 @@ describe('an unresponsive node', () => {
 
 describe('endpoint identity', () => {
   test('an endpoint of another cluster is reported, its data is ignored, and only its status is polled', async () => {
-    const other: Script = ({ path }) =>
+    const other: ResponseScript = ({ path }) =>
       path === '/cluster/status'
         ? {
             data: [
@@ -202,7 +203,7 @@ describe('endpoint identity', () => {
             ],
           }
         : { data: [] }
-    const each = await site([pveNode('pve1'), other, pveNode('pve2')])
+    const each = await site([pveNodeScript('pve1'), other, pveNodeScript('pve2')])
     await settled(each, ['pve1', 'pve2'])
     await pass(each, 30_000)
     const { views, unreached, ownName } = each.watch.views()
@@ -220,20 +221,20 @@ describe('endpoint identity', () => {
   })
 
   test('a second address of a node is fully polled only while the first is not responding', async () => {
-    const each = await site([pveNode('pve1'), pveNode('pve1')])
+    const each = await site([pveNodeScript('pve1'), pveNodeScript('pve1')])
     await settled(each, ['pve1'])
     const [first, second] = each.servers
     expect(each.watch.views().views.pve1?.endpoint).toBe(first?.url)
     await pass(each, 30_000)
-    const spared = second?.askedFor('/cluster/resources').length
+    const spared = second?.getRequestsForPath('/cluster/resources').length
     await first?.close()
     await until(each, () => each.watch.views().views.pve1?.endpoint === second?.url, 1_000)
-    await until(each, () => (second?.askedFor('/cluster/resources').length ?? 0) > (spared ?? 0), 1_000)
+    await until(each, () => (second?.getRequestsForPath('/cluster/resources').length ?? 0) > (spared ?? 0), 1_000)
     expect(each.watch.views().views.pve1?.errors.status).toBeUndefined()
   })
 
   test('members without an endpoint are listed once every endpoint has been identified', async () => {
-    const each = await site([pveNode('pve1'), pveNode('pve2')])
+    const each = await site([pveNodeScript('pve1'), pveNodeScript('pve2')])
     await settled(each, ['pve1', 'pve2'])
     expect(each.watch.endpoints()[2]).toEqual({
       endpoint: '',
@@ -241,13 +242,13 @@ describe('endpoint identity', () => {
       ok: false,
       lastError: { code: 'not-found', sentence: expect.stringMatching(/^pve3 \(10\.99\.0\.3\) is a member/) },
     })
-    const mute = await site([pveNode('pve1'), () => HANGS])
+    const mute = await site([pveNodeScript('pve1'), () => HANGS])
     await settled(mute, ['pve1'])
     expect(mute.watch.endpoints()).toHaveLength(2)
   })
 
   test('an endpoint that is a different node than configured is reported as unreached', async () => {
-    const each = await site([pveNode('pve1'), pveNode('pve2')], ['pve1', 'pve3'])
+    const each = await site([pveNodeScript('pve1'), pveNodeScript('pve2')], ['pve1', 'pve3'])
     await settled(each, ['pve1'])
     await until(each, () => Object.keys(each.watch.views().unreached).length === 1)
     expect(Object.values(each.watch.views().unreached)[0]).toMatchObject({
@@ -259,12 +260,12 @@ describe('endpoint identity', () => {
 
 /** Versions before pve-ha-manager 5.1.3 have no fencing entry. */
 const withoutFencing = () =>
-  (recorded('healthy/cluster_ha_status_current') as { type: string }[]).filter(({ type }) => type !== 'fencing')
+  (recordedData('healthy/cluster_ha_status_current') as { type: string }[]).filter(({ type }) => type !== 'fencing')
 
 test('HA that reports its fencing state can be disarmed, regardless of the release number', async () => {
-  const release: Script = (asked) => {
+  const release: ResponseScript = (asked) => {
     if (asked.path === '/version') return { data: { version: '9.1.9', release: '9.1', repoid: '513c62be' } }
-    return asked.method === 'POST' ? { data: null } : pveNode('pve1')(asked)
+    return asked.method === 'POST' ? { data: null } : pveNodeScript('pve1')(asked)
   }
   const each = await site([release])
   await settled(each, ['pve1'])
@@ -276,11 +277,11 @@ test('HA that reports its fencing state can be disarmed, regardless of the relea
 })
 
 test('calls that an older version does not support fail only their own sections', async () => {
-  const old: Script = (asked) => {
+  const old: ResponseScript = (asked) => {
     if (asked.path === '/version') return { data: { version: '7.4-17', release: '7.4', repoid: '513c62be' } }
     if (/qdevice|certificates/.test(asked.path)) return undefined
     if (asked.path === '/cluster/ha/status/current') return { data: withoutFencing() }
-    return /manager_status/.test(asked.path) ? undefined : pveNode('pve1')(asked)
+    return /manager_status/.test(asked.path) ? undefined : pveNodeScript('pve1')(asked)
   }
   const each = await site([(asked) => (/qdevice|manager_status/.test(asked.path) ? undefined : old(asked))])
   await settled(each, ['pve1'])
@@ -297,12 +298,12 @@ test('calls that an older version does not support fail only their own sections'
 })
 
 test('a node without quorum fails its replication section and reports the rest', async () => {
-  const isolated: Script = ({ path }) => {
-    if (path === '/cluster/status') return { data: statusOf('pve3', { quorate: 0 }, ['pve1', 'pve2']) }
+  const isolated: ResponseScript = ({ path }) => {
+    if (path === '/cluster/status') return { data: buildClusterStatus('pve3', { quorate: 0 }, ['pve1', 'pve2']) }
     if (!path.endsWith('/replication')) return undefined
     return { status: 500, reason: "cfs-lock 'file-replication_cfg' error: no quorum!", body: '{"data":null}' }
   }
-  const each = await site([pveNode('pve3', isolated)])
+  const each = await site([pveNodeScript('pve3', isolated)])
   await until(each, () => each.watch.views().views.pve3?.errors.replication !== undefined)
   const view = each.watch.views().views.pve3
   expect(view?.errors.replication?.code).toBe('no-quorum')
@@ -311,7 +312,7 @@ test('a node without quorum fails its replication section and reports the rest',
 })
 
 test('a recorded journal is read with its cursors', async () => {
-  const each = await site([pveNode('pve1')])
+  const each = await site([pveNodeScript('pve1')])
   await settled(each, ['pve1'])
   const part = await each.watch.journal('pve1', { lastEntries: 5 })
   expect(part).toMatchObject({ ok: true, value: { truncated: false, bootId: '571ed45b8fdd4c1e8ffb25745dce631b' } })

@@ -16,10 +16,10 @@ import type {
 import type { WritableCluster } from '../../ports/write-access.ts'
 import { type CallOutcome, Endpoint } from './api/endpoint.ts'
 import { Semaphore } from './api/semaphore.ts'
-import { act } from './asking/actions.ts'
-import type { ClusterClient } from './asking/cluster-client.ts'
-import { callWithFailover } from './asking/cluster-client.ts'
-import { fetchMigrationConstraints } from './asking/mobility.ts'
+import { performAction } from './client/actions.ts'
+import type { ClusterClient } from './client/cluster-client.ts'
+import { callWithFailover } from './client/cluster-client.ts'
+import { fetchMigrationConstraints } from './client/migration-constraints.ts'
 import {
   explainTask,
   fetchGuestConfigAndTasks,
@@ -28,15 +28,21 @@ import {
   fetchPermissions,
   fetchStorages,
   fetchWakeAddress,
-} from './asking/queries.ts'
-import { restorePoints } from './asking/restore-points.ts'
+} from './client/queries.ts'
+import { createRestorePointApi } from './client/restore-points.ts'
 import { createVmApi } from './guests/vm-api.ts'
 import { EndpointPoller } from './polling/endpoint-poller.ts'
 import { TaskLogs } from './polling/tasks-section.ts'
 import type { ProxmoxAuth, ProxmoxSettings } from './settings.ts'
-import { assignRoles, chooseClusterWidePoller, type EndpointRoles, endpointsOf, viewsOf } from './views.ts'
+import {
+  assignRoles,
+  chooseClusterWidePoller,
+  collectClusterViews,
+  type EndpointRoles,
+  listEndpointStates,
+} from './views.ts'
 
-export type WatchParts = {
+export type ClusterWatchDeps = {
   readonly clock: Clock
   /** Returns a random number from 0 to 1, which is used to avoid polling all nodes at the same time. */
   readonly random: () => number
@@ -51,8 +57,8 @@ const CALLS_PER_ENDPOINT = 5
 const SLOW_TIMEOUT_FACTOR = 4
 
 /** Starts polling a cluster immediately. `close` stops all polling and releases the connections. */
-export function watchCluster(settings: ProxmoxSettings, parts: WatchParts): WritableCluster {
-  const watch = new PollingClusterWatch(settings, parts)
+export function watchCluster(settings: ProxmoxSettings, deps: ClusterWatchDeps): WritableCluster {
+  const watch = new PollingClusterWatch(settings, deps)
   watch.start()
   return watch
 }
@@ -69,30 +75,30 @@ class PollingClusterWatch implements WritableCluster {
   #roles: EndpointRoles | undefined
   #clusterWidePoller: EndpointPoller | undefined
 
-  constructor(settings: ProxmoxSettings, { clock, random }: WatchParts) {
+  constructor(settings: ProxmoxSettings, { clock, random }: ClusterWatchDeps) {
     this.cluster = settings.cluster
     this.#clock = clock
     this.pollMs = settings.pollMs
     const { auth, tls, timeoutMs } = settings
-    const overall = new Semaphore(CALLS_PER_ENDPOINT * settings.endpoints.length)
+    const clusterSemaphore = new Semaphore(CALLS_PER_ENDPOINT * settings.endpoints.length)
     const logs = new TaskLogs()
     const guests = new Map<string, GuestRow>()
     this.#pollers = settings.endpoints.map((endpoint) => {
-      const api = new Endpoint(endpoint, { clock, auth, timeoutMs, overall, tls })
+      const api = new Endpoint(endpoint, { clock, auth, timeoutMs, clusterSemaphore, tls })
       return new EndpointPoller(api, {
         clock,
         random,
         pollMs: settings.pollMs,
         logs,
         guests,
-        wanted: (poller) => this.#pollingScopeOf(poller),
+        wanted: (poller) => this.#getPollingScope(poller),
         changed: () => this.#notifyChanged(),
         configuredNode: endpoint.node,
       })
     })
     this.checkSource = {
       get: (request, options) => this.#read(request, options),
-      grantCommand: (needs) => grantCommand(auth, needs),
+      grantCommand: (privileges) => formatGrantInstructions(auth, privileges),
     }
     this.#client = {
       clock,
@@ -111,7 +117,7 @@ class PollingClusterWatch implements WritableCluster {
   }
 
   views(): ClusterViews {
-    this.#views ??= viewsOf(this.cluster, this.#pollers, this.#currentRoles())
+    this.#views ??= collectClusterViews(this.cluster, this.#pollers, this.#currentRoles())
     return this.#views
   }
 
@@ -125,7 +131,7 @@ class PollingClusterWatch implements WritableCluster {
   }
 
   endpoints(): readonly EndpointState[] {
-    return endpointsOf(this.#pollers, this.#currentRoles())
+    return listEndpointStates(this.#pollers, this.#currentRoles())
   }
 
   async refresh(sections: readonly Section[]): Promise<void> {
@@ -153,14 +159,14 @@ class PollingClusterWatch implements WritableCluster {
   }
 
   restorePoints(guest: GuestLocation, signal?: AbortSignal) {
-    return restorePoints(this.#client, guest, signal)
+    return createRestorePointApi(this.#client, guest, signal)
   }
 
-  lookAtGuest(guest: string, node: string, sinceS: number, signal?: AbortSignal) {
+  inspectGuest(guest: string, node: string, sinceS: number, signal?: AbortSignal) {
     return fetchGuestConfigAndTasks(this.#client, guest, node, sinceS, signal)
   }
 
-  mobility(guest: string, node: string, signal?: AbortSignal, batch?: object) {
+  migrationConstraints(guest: string, node: string, signal?: AbortSignal, batch?: object) {
     return fetchMigrationConstraints(this.#client, guest, node, signal, batch)
   }
 
@@ -173,7 +179,7 @@ class PollingClusterWatch implements WritableCluster {
   }
 
   act(action: ClusterAction, signal?: AbortSignal) {
-    return act(this.#client, action, signal)
+    return performAction(this.#client, action, signal)
   }
 
   /**
@@ -182,13 +188,13 @@ class PollingClusterWatch implements WritableCluster {
    */
   async #read(request: ReadRequest, { section, node, isSlow, signal }: ReadOptions): Promise<ReadResponse> {
     const [endpoint] = this.#endpointsByPreference(node)
-    if (endpoint === undefined) return this.#noEndpoint()
+    if (endpoint === undefined) return this.#noEndpointFailure()
     const timeoutFactor = isSlow === true ? SLOW_TIMEOUT_FACTOR : 1
     const outcome = await endpoint.call({ method: 'GET', ...request }, { section, signal, timeoutFactor })
     return outcome.ok ? { ok: true, value: outcome.value.data } : failure(outcome.code, outcome.sentence)
   }
 
-  #noEndpoint() {
+  #noEndpointFailure() {
     return failure('unreachable', `No configured endpoint belongs to cluster ${this.cluster}.`)
   }
 
@@ -203,7 +209,7 @@ class PollingClusterWatch implements WritableCluster {
     return this.#roles
   }
 
-  #pollingScopeOf(poller: EndpointPoller): { readonly all: boolean; readonly once: boolean } {
+  #getPollingScope(poller: EndpointPoller): { readonly all: boolean; readonly once: boolean } {
     // The roles of the endpoints are reassigned, because the response that the poller has just received may have
     // changed them.
     this.#roles = assignRoles(this.#pollers)
@@ -223,7 +229,7 @@ class PollingClusterWatch implements WritableCluster {
     call: (endpoint: Endpoint) => Promise<CallOutcome<T>>,
   ): Promise<ApiOutcome<T>> {
     const outcome = await callWithFailover(this.#endpointsByPreference(node), kind, call)
-    if (outcome === undefined) return this.#noEndpoint()
+    if (outcome === undefined) return this.#noEndpointFailure()
     return outcome.ok ? outcome : failure(outcome.code, outcome.sentence)
   }
 
@@ -234,9 +240,9 @@ class PollingClusterWatch implements WritableCluster {
   #endpointsByPreference(node: string | undefined): readonly Endpoint[] {
     const { foreign } = this.#currentRoles()
     const rank = (poller: EndpointPoller) => {
-      const there = poller.up ? 0 : 4
-      const own = node !== undefined && poller.node === node ? 0 : 2
-      return there + own + (poller.reads.status?.value.quorate === true ? 0 : 1)
+      const downPenalty = poller.up ? 0 : 4
+      const otherNodePenalty = node !== undefined && poller.node === node ? 0 : 2
+      return downPenalty + otherNodePenalty + (poller.reads.status?.value.quorate === true ? 0 : 1)
     }
     return this.#pollers
       .filter((poller) => !foreign.has(poller))
@@ -249,13 +255,16 @@ class PollingClusterWatch implements WritableCluster {
  * Returns the commands that grant the missing privileges. A new role is added to the other roles on the same path, but
  * replaces roles inherited from parent paths, so the commands grant PVEAuditor along with it.
  */
-function grantCommand(auth: ProxmoxAuth, needs: readonly RequiredPrivilege[]): string {
-  const who =
+function formatGrantInstructions(auth: ProxmoxAuth, privileges: readonly RequiredPrivilege[]): string {
+  const subjectFlags =
     auth.kind === 'token' ? `--users ${auth.id.split('!')[0]} --tokens '${auth.id}'` : `--users ${auth.username}`
-  const commands = needs.flatMap(({ path, anyOf: [privilege = ''] }) => {
-    if (privilege.endsWith('.Audit')) return [`pveum acl modify ${path} ${who} --roles PVEAuditor`]
+  const commands = privileges.flatMap(({ path, anyOf: [privilege = ''] }) => {
+    if (privilege.endsWith('.Audit')) return [`pveum acl modify ${path} ${subjectFlags} --roles PVEAuditor`]
     const role = `ProxmoxWatchdog${privilege.replaceAll('.', '')}`
-    return [`pveum role add ${role} --privs ${privilege}`, `pveum acl modify ${path} ${who} --roles PVEAuditor,${role}`]
+    return [
+      `pveum role add ${role} --privs ${privilege}`,
+      `pveum acl modify ${path} ${subjectFlags} --roles PVEAuditor,${role}`,
+    ]
   })
   return `Run this as root on a node: \`${[...new Set(commands)].join('; ')}\`.`
 }

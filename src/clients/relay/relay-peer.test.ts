@@ -5,7 +5,7 @@ import { FakeAlerting, fakeGate, RELAY_TOKEN } from '../../../test/faces/fake-al
 import { FakeDaemon } from '../../../test/faces/fake-daemon.ts'
 import { startTestServer } from '../../../test/faces/serving.ts'
 import { InMemorySecret, Secret } from '../../config/secret.ts'
-import { relayPeer } from './relay-peer.ts'
+import { createRelayPeer } from './relay-peer.ts'
 
 const NEVER = new AbortController().signal
 const closing: (() => Promise<unknown>)[] = []
@@ -17,9 +17,9 @@ async function other() {
   const daemon = new FakeDaemon()
   const alerting = new FakeAlerting()
   daemon.alerting = alerting
-  const served = await startTestServer(daemon, () => fakeGate())
-  closing.push(() => served.close())
-  return { alerting, served, peer: served.url }
+  const servedCertificate = await startTestServer(daemon, () => fakeGate())
+  closing.push(() => servedCertificate.close())
+  return { alerting, servedCertificate, peer: servedCertificate.url }
 }
 
 async function stranger(listener: RequestListener): Promise<string> {
@@ -33,7 +33,7 @@ async function stranger(listener: RequestListener): Promise<string> {
 }
 
 const peerAt = (peer: string, token = RELAY_TOKEN, timeoutMs = 5000) =>
-  relayPeer({ peer, token: new InMemorySecret(token), timeoutMs })
+  createRelayPeer({ peer, token: new InMemorySecret(token), timeoutMs })
 
 describe('the other relay', () => {
   it('the other relay reports the state of each key', async () => {
@@ -69,7 +69,9 @@ describe('the other relay', () => {
     closing.push(() => served.close())
     expect(await peerAt(served.url).ask(['a'], NEVER)).toMatchObject({ ok: false, code: 'not-found' })
     const token = new Secret({ env: 'NO_SUCH_VARIABLE_AT_ALL' })
-    expect(await relayPeer({ peer: served.url, token }).ask(['a'], NEVER)).toMatchObject({ code: 'secret-missing' })
+    expect(await createRelayPeer({ peer: served.url, token }).ask(['a'], NEVER)).toMatchObject({
+      code: 'secret-missing',
+    })
     expect(await peerAt(served.url, 'with\r\nbreak').ask(['a'], NEVER)).toMatchObject({
       ok: false,
       code: 'unreachable',

@@ -1,10 +1,10 @@
-import { HOOKS, MAX_RELAY_KEYS, relayResponse } from '../../api/hooks.ts'
+import { HOOK_ROUTES, MAX_RELAY_KEYS, relayResponse } from '../../api/hooks.ts'
 import { type Revealable, SecretMissing } from '../../config/secret.ts'
 import { parseJson } from '../../core/json.ts'
 import { failure } from '../../core/result.ts'
 import { type HttpResponse, httpCall } from '../../io/http-client/call.ts'
 import type { TlsSettings } from '../../io/tls/pinning.ts'
-import type { EventDeliveryState, RelayAnswer, RelayPeer } from '../../ports/relay-peer.ts'
+import type { EventDeliveryState, RelayPeer, RelayResponse } from '../../ports/relay-peer.ts'
 
 export type RelaySettings = {
   /** The base URL of the other relay, such as `http://10.0.0.8:8000`. */
@@ -22,7 +22,7 @@ const TIMEOUT_MS = 5_000
  * Returns a client that queries the other relay with `POST /relay/states`. An unreachable relay or an invalid response
  * is a failure.
  */
-export function relayPeer(settings: RelaySettings): RelayPeer {
+export function createRelayPeer(settings: RelaySettings): RelayPeer {
   return { ask: (keys, signal) => queryInBatches(settings, [...new Set(keys)], signal) }
 }
 
@@ -30,13 +30,13 @@ async function queryInBatches(
   settings: RelaySettings,
   keys: readonly string[],
   signal: AbortSignal,
-): Promise<RelayAnswer> {
+): Promise<RelayResponse> {
   const states: [string, EventDeliveryState][] = []
-  for (let from = 0; from < keys.length; from += MAX_RELAY_KEYS) {
-    const some = keys.slice(from, from + MAX_RELAY_KEYS)
-    const answer = await queryStates(settings, some, signal)
-    if (!answer.ok) return answer
-    states.push(...Object.entries(answer.states))
+  for (let offset = 0; offset < keys.length; offset += MAX_RELAY_KEYS) {
+    const batch = keys.slice(offset, offset + MAX_RELAY_KEYS)
+    const response = await queryStates(settings, batch, signal)
+    if (!response.ok) return response
+    states.push(...Object.entries(response.states))
   }
   return { ok: true, states: Object.fromEntries(states) }
 }
@@ -45,7 +45,7 @@ async function queryStates(
   settings: RelaySettings,
   keys: readonly string[],
   signal: AbortSignal,
-): Promise<RelayAnswer> {
+): Promise<RelayResponse> {
   const { peer, token, tls, timeoutMs = TIMEOUT_MS } = settings
   let authorization: string
   try {
@@ -54,18 +54,18 @@ async function queryStates(
     if (error instanceof SecretMissing) return failure('secret-missing', error.message)
     throw error
   }
-  const answer = await httpCall({
-    url: peer.replace(/\/+$/, '') + HOOKS.relay.path,
+  const response = await httpCall({
+    url: peer.replace(/\/+$/, '') + HOOK_ROUTES.relay.path,
     headers: { authorization, 'content-type': 'application/json' },
     body: JSON.stringify({ keys }),
     timeoutMs,
     signal,
     tls,
   })
-  return answer.ok ? parseResponse(answer, keys) : failure(answer.code, answer.sentence)
+  return response.ok ? parseResponse(response, keys) : failure(response.code, response.sentence)
 }
 
-function parseResponse({ status, text }: HttpResponse, keys: readonly string[]): RelayAnswer {
+function parseResponse({ status, text }: HttpResponse, keys: readonly string[]): RelayResponse {
   if (status === 401 || status === 403) {
     return failure('credentials-refused', 'the token was rejected: both relays must use the same token')
   }
@@ -79,8 +79,8 @@ function parseResponse({ status, text }: HttpResponse, keys: readonly string[]):
   if (!parsed.success) return failure('malformed-answer', 'the response is not from a relay')
   const { states } = parsed.data
   // The response is untrusted, so only the requested keys are used. A key that it omits is treated as unknown.
-  const answered = keys.map(
+  const entries = keys.map(
     (key) => [key, Object.hasOwn(states, key) ? (states[key] as EventDeliveryState) : 'unknown'] as const,
   )
-  return { ok: true, states: Object.fromEntries(answered) }
+  return { ok: true, states: Object.fromEntries(entries) }
 }

@@ -7,7 +7,10 @@ const CONNECT_TIMEOUT_S = 8
  * accepted on first use, and a changed key is rejected. The remote command is fixed, and the script is sent on standard
  * input.
  */
-export function sshArguments({ user, port, keyFile, knownHostsFile }: SshSettings, address: string): readonly string[] {
+export function buildSshArguments(
+  { user, port, keyFile, knownHostsFile }: SshSettings,
+  address: string,
+): readonly string[] {
   const options = [
     'BatchMode=yes',
     'StrictHostKeyChecking=accept-new',
@@ -34,7 +37,7 @@ export function sshArguments({ user, port, keyFile, knownHostsFile }: SshSetting
   return [
     '-F',
     '/dev/null',
-    ...options.flatMap((each) => ['-o', each]),
+    ...options.flatMap((option) => ['-o', option]),
     '-p',
     String(port),
     '-l',
@@ -53,6 +56,6 @@ function quoteSshPath(path: string): string {
 /**
  * Reports whether a string is a plain host name or IP address, which ssh cannot mistake for an option or a user name.
  */
-export function isAddress(address: string): boolean {
+export function isSafeSshAddress(address: string): boolean {
   return /^[A-Za-z0-9:][A-Za-z0-9.:_%-]*$/.test(address) && address.length <= 253
 }

@@ -6,11 +6,11 @@ const BUNDLED_NODE_FILES_DIR = join(import.meta.dirname, 'node')
 /**
  * The directory of the node package's files. It is `deploy/node/` in a clone, and the build copies it next to the code.
  */
-export const NODE_FILES = existsSync(BUNDLED_NODE_FILES_DIR)
+export const NODE_FILES_DIR = existsSync(BUNDLED_NODE_FILES_DIR)
   ? BUNDLED_NODE_FILES_DIR
   : join(import.meta.dirname, '../../../deploy/node')
 
 /** Reads a file of the node package, given its path in `deploy/node/`. */
-export function nodeFile(path: string): string {
-  return readFileSync(join(NODE_FILES, path), 'utf8')
+export function readNodeFile(path: string): string {
+  return readFileSync(join(NODE_FILES_DIR, path), 'utf8')
 }

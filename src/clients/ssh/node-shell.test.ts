@@ -4,8 +4,8 @@ import { join } from 'node:path'
 import fc from 'fast-check'
 import { afterEach, beforeEach, describe, expect, test } from 'vitest'
 import { NODE_COMMANDS } from '../../ports/node-shell.ts'
-import { NODE_COMMAND_SCRIPTS } from './act-scripts.ts'
-import { isAddress, sshArguments } from './arguments.ts'
+import { buildSshArguments, isSafeSshAddress } from './arguments.ts'
+import { NODE_COMMAND_SCRIPTS } from './command-scripts.ts'
 import { INSPECT_NODE_SCRIPT } from './inspect-script.ts'
 import { createNodeShell } from './node-shell.ts'
 import { FakeNode } from './testing/fake-node.ts'
@@ -28,7 +28,7 @@ const fails = (words: string, code = 255) => node.program('ssh', `cat >/dev/null
 
 describe('inspecting a node', () => {
   test('an inspection reports the holder of the watchdog device, its module, and the clients', async () => {
-    expect(await shell().look('pve1')).toEqual({
+    expect(await shell().inspect('pve1')).toEqual({
       ok: true,
       facts: {
         root: true,
@@ -47,7 +47,7 @@ describe('inspecting a node', () => {
     })
     node.clients(true)
     node.put('etc/default/pve-ha-manager', 'WATCHDOG_MODULE="ipmi_watchdog"\n')
-    expect(await shell().look('pve1')).toMatchObject({
+    expect(await shell().inspect('pve1')).toMatchObject({
       facts: { marker: true, configuredModule: 'ipmi_watchdog' },
     })
     expect(node.commands).toEqual([])
@@ -58,7 +58,7 @@ describe('inspecting a node', () => {
     execFileSync('rm', [join(node.root, 'dev/watchdog')])
     execFileSync('mkfifo', [join(node.root, 'dev/watchdog'), join(node.root, 'dev/watchdog0')])
     symlinkSync(join(node.root, 'dev/watchdog0'), join(node.root, 'proc/77/fd/4'))
-    const looked = await shell().look('pve1')
+    const looked = await shell().inspect('pve1')
     expect(looked).toMatchObject({ ok: true, facts: { deviceNode: true, holders: [{}, {}] } })
   })
 
@@ -82,7 +82,7 @@ describe('actions on a node', () => {
       ok: false,
       code: 'refused',
       sentence: 'pve1 (10.0.0.1) refused: clients are connected to watchdog-mux: stopping it now would reset the node.',
-      mayHaveHappened: false,
+      mayHaveRun: false,
     })
     node.clients(false)
     node.put('sys/class/watchdog/watchdog0/nowayout', '1\n')
@@ -104,7 +104,7 @@ describe('actions on a node', () => {
     await shell().act('pve1', 'mask-mux')
     await shell().act('pve1', 'stop-mux')
     expect(await shell().act('pve1', 'unload-softdog')).toEqual({ ok: true })
-    expect(await shell().look('pve1')).toMatchObject({
+    expect(await shell().inspect('pve1')).toMatchObject({
       facts: {
         deviceNode: false,
         holders: [],
@@ -144,39 +144,39 @@ describe('SSH failures', () => {
     ['ssh: connect to host 10.0.0.1 port 22: Connection refused', 'unreachable', true],
     ['ssh: connect to host 10.0.0.1 port 22: Connection timed out', 'unreachable', true],
     ['something new', 'failed', true],
-  ])('the ssh error %s is classified', async (words, code, mayHaveHappened) => {
+  ])('the ssh error %s is classified', async (words, code, mayHaveRun) => {
     fails(words)
-    expect(await shell().act('pve1', 'stop-mux')).toMatchObject({ ok: false, code, mayHaveHappened })
-    expect(await shell().look('pve1')).toMatchObject({ ok: false, code, mayHaveHappened: false })
+    expect(await shell().act('pve1', 'stop-mux')).toMatchObject({ ok: false, code, mayHaveRun })
+    expect(await shell().inspect('pve1')).toMatchObject({ ok: false, code, mayHaveRun: false })
   })
 
   test('a connection that the node closes without a word is reported with what to check', async () => {
     fails('')
-    expect((await shell().look('pve1')).sentence).toMatch(/closed the connection without giving a reason.*fail2ban/)
+    expect((await shell().inspect('pve1')).sentence).toMatch(/closed the connection without giving a reason.*fail2ban/)
   })
 
   test('ssh is not run for a node whose address is missing or looks like an option', async () => {
     for (const name of ['pve9', 'odd', 'toString', '__proto__']) {
       expect(shell().reaches(name)).toBe(false)
-      expect(await shell().look(name)).toMatchObject({ code: 'not-configured' })
+      expect(await shell().inspect(name)).toMatchObject({ code: 'not-configured' })
     }
   })
 
   test('a missing ssh, a hanging node, and unexpected or truncated output are each reported as failures', async () => {
     const nowhere = createNodeShell('home', settings(), { program: '/nowhere/ssh' })
-    expect(await nowhere.look('pve1')).toMatchObject({ code: 'not-installed' })
+    expect(await nowhere.inspect('pve1')).toMatchObject({ code: 'not-installed' })
     node.program('ssh', 'exec sleep 60')
-    expect(await shell(300).act('pve1', 'mask-mux')).toMatchObject({ code: 'timeout', mayHaveHappened: true })
+    expect(await shell(300).act('pve1', 'mask-mux')).toMatchObject({ code: 'timeout', mayHaveRun: true })
     for (const words of ['Welcome!', 'proxmox-watchdog inside 1\nuid 0\nmarker no']) {
       node.program('ssh', `cat >/dev/null; printf '%s\\n' '${words}'`)
-      expect(await shell().look('pve1')).toMatchObject({ code: 'malformed-answer' })
+      expect(await shell().inspect('pve1')).toMatchObject({ code: 'malformed-answer' })
     }
   })
 })
 
 describe('the command line of ssh', () => {
   test('ssh is run without prompts or configuration files, and the script is not in its arguments', async () => {
-    await shell().look('pve1')
+    await shell().inspect('pve1')
     const args = node.text('arguments').trimEnd().split('\n')
     expect(args.slice(0, 2)).toEqual(['-F', '/dev/null'])
     expect(args).toEqual(
@@ -189,7 +189,7 @@ describe('the command line of ssh', () => {
 
   test('the real ssh reads a path with a space, a quote or a % unchanged', () => {
     const path = "/var/lib/proxmox watchdog/100%/a'b"
-    const args = sshArguments({ ...settings(), knownHostsFile: path, keyFile: '/k' }, '10.0.0.1')
+    const args = buildSshArguments({ ...settings(), knownHostsFile: path, keyFile: '/k' }, '10.0.0.1')
     const real = spawnSync('ssh', ['-G', ...args.slice(0, -1)], { encoding: 'utf8' })
     if (real.error !== undefined) return console.warn(`skipped: the real ssh: ${real.error.message}`)
     expect(real.stderr).toBe('')
@@ -198,8 +198,8 @@ describe('the command line of ssh', () => {
   })
 
   test('no valid address can be mistaken for an option', () => {
-    fc.assert(fc.property(fc.string(), (text) => !isAddress(text) || /^[A-Za-z0-9:]/.test(text)))
-    for (const good of ['10.0.0.1', 'fe80::1%eth0', 'pve1.example.org']) expect(isAddress(good)).toBe(true)
-    for (const bad of ['', '-l', 'root@pve1', 'a b', 'a;b', '$(x)']) expect(isAddress(bad)).toBe(false)
+    fc.assert(fc.property(fc.string(), (text) => !isSafeSshAddress(text) || /^[A-Za-z0-9:]/.test(text)))
+    for (const good of ['10.0.0.1', 'fe80::1%eth0', 'pve1.example.org']) expect(isSafeSshAddress(good)).toBe(true)
+    for (const bad of ['', '-l', 'root@pve1', 'a b', 'a;b', '$(x)']) expect(isSafeSshAddress(bad)).toBe(false)
   })
 })

@@ -1,12 +1,12 @@
 import { parseInspection } from '../../core/node-watchdog/inspection.ts'
 import type { NodeCommand } from '../../ports/node-shell.ts'
 import type { WritableShell } from '../../ports/write-access.ts'
-import { NODE_COMMAND_SCRIPTS } from './act-scripts.ts'
+import { NODE_COMMAND_SCRIPTS } from './command-scripts.ts'
 import { INSPECT_NODE_SCRIPT } from './inspect-script.ts'
-import { addressOf, runScript, unexpectedOutput } from './run-script.ts'
+import { findSshAddress, runScript, unexpectedOutputFailure } from './run-script.ts'
 import type { SshSettings } from './settings.ts'
 
-export type ShellParts = {
+export type NodeShellDeps = {
   /** The OpenSSH client, given as a path or as a name in PATH. */
   readonly program?: string
   readonly timeoutMs?: number
@@ -17,51 +17,54 @@ const INSPECT_TIMEOUT_MS = 20_000
 const ACTION_TIMEOUT_MS = 120_000
 
 /** Creates a shell that runs OpenSSH as a child process, with one connection per command. */
-export function createNodeShell(cluster: string, settings: SshSettings, parts: ShellParts = {}): WritableShell {
-  return new SshNodeShell(cluster, settings, parts)
+export function createNodeShell(cluster: string, settings: SshSettings, deps: NodeShellDeps = {}): WritableShell {
+  return new SshNodeShell(cluster, settings, deps)
 }
 
 /** Wraps a shell so that it accepts node names, because SSH addresses are keyed by host name. */
-export function withNodeNameLookup(shell: WritableShell, hostOf: (node: string) => string | undefined): WritableShell {
-  const nameOf = (node: string) => hostOf(node) ?? `node ${node}`
+export function withNodeNameLookup(
+  shell: WritableShell,
+  findHostName: (node: string) => string | undefined,
+): WritableShell {
+  const toHostName = (node: string) => findHostName(node) ?? `node ${node}`
   return {
     cluster: shell.cluster,
-    reaches: (node) => shell.reaches(nameOf(node)),
-    look: (node, signal) => shell.look(nameOf(node), signal),
-    act: (node, act, signal) => shell.act(nameOf(node), act, signal),
+    reaches: (node) => shell.reaches(toHostName(node)),
+    inspect: (node, signal) => shell.inspect(toHostName(node), signal),
+    act: (node, command, signal) => shell.act(toHostName(node), command, signal),
   }
 }
 
 class SshNodeShell implements WritableShell {
   readonly cluster: string
   readonly #settings: SshSettings
-  readonly #parts: ShellParts
+  readonly #deps: NodeShellDeps
 
-  constructor(cluster: string, settings: SshSettings, parts: ShellParts) {
+  constructor(cluster: string, settings: SshSettings, deps: NodeShellDeps) {
     this.cluster = cluster
     this.#settings = settings
-    this.#parts = parts
+    this.#deps = deps
   }
 
   reaches(node: string): boolean {
-    return addressOf(this.#settings, node) !== undefined
+    return findSshAddress(this.#settings, node) !== undefined
   }
 
-  async look(node: string, signal?: AbortSignal) {
+  async inspect(node: string, signal?: AbortSignal) {
     const outcome = await this.#run(node, INSPECT_NODE_SCRIPT, INSPECT_TIMEOUT_MS, signal)
-    if (!outcome.ok) return { ...outcome, mayHaveHappened: false }
+    if (!outcome.ok) return { ...outcome, mayHaveRun: false }
     const facts = parseInspection(outcome.stdout)
-    return facts === undefined ? unexpectedOutput(node) : { ok: true as const, facts }
+    return facts === undefined ? unexpectedOutputFailure(node) : { ok: true as const, facts }
   }
 
-  async act(node: string, act: NodeCommand, signal?: AbortSignal) {
-    const outcome = await this.#run(node, NODE_COMMAND_SCRIPTS[act], ACTION_TIMEOUT_MS, signal)
+  async act(node: string, command: NodeCommand, signal?: AbortSignal) {
+    const outcome = await this.#run(node, NODE_COMMAND_SCRIPTS[command], ACTION_TIMEOUT_MS, signal)
     if (!outcome.ok) return outcome
-    return outcome.stdout.trimEnd().endsWith('done') ? { ok: true as const } : unexpectedOutput(node)
+    return outcome.stdout.trimEnd().endsWith('done') ? { ok: true as const } : unexpectedOutputFailure(node)
   }
 
-  #run(node: string, script: string, limitMs: number, signal: AbortSignal | undefined) {
-    const { program, timeoutMs = limitMs } = this.#parts
+  #run(node: string, script: string, defaultTimeoutMs: number, signal: AbortSignal | undefined) {
+    const { program, timeoutMs = defaultTimeoutMs } = this.#deps
     return runScript(this.#settings, node, script, { program, timeoutMs, signal })
   }
 }

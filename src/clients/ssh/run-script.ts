@@ -1,10 +1,10 @@
 import { accessSync, closeSync, constants, existsSync, fchownSync, mkdirSync, openSync, statSync } from 'node:fs'
 import { dirname } from 'node:path'
-import { durationText } from '../../core/phrase.ts'
+import { formatDurationText } from '../../core/format.ts'
 import type { Result } from '../../core/result.ts'
 import { type ChildOutcome, runChild } from '../../io/process/run-child.ts'
 import type { ShellFailure, ShellFailureCode } from '../../ports/node-shell.ts'
-import { isAddress, sshArguments } from './arguments.ts'
+import { buildSshArguments, isSafeSshAddress } from './arguments.ts'
 import type { SshSettings } from './settings.ts'
 
 export type ScriptOptions = {
@@ -32,16 +32,16 @@ export async function runScript(
   script: string,
   { timeoutMs, signal, program = 'ssh', maxOutputBytes = MAX_OUTPUT_BYTES, user }: ScriptOptions,
 ): Promise<Result<{ stdout: string }, ShellFailure>> {
-  const address = addressOf(settings, node)
+  const address = findSshAddress(settings, node)
   if (address === undefined) {
     const sentence = `No SSH address is configured for ${node}.`
-    return { ok: false, code: 'not-configured', sentence, mayHaveHappened: false }
+    return { ok: false, code: 'not-configured', sentence, mayHaveRun: false }
   }
-  const trouble = prepareKnownHosts(settings.knownHostsFile)
-  if (trouble !== undefined) return { ok: false, code: 'failed', sentence: trouble, mayHaveHappened: false }
+  const setupError = prepareKnownHosts(settings.knownHostsFile)
+  if (setupError !== undefined) return { ok: false, code: 'failed', sentence: setupError, mayHaveRun: false }
   const outcome = await runChild({
     command: program,
-    args: sshArguments(settings, address),
+    args: buildSshArguments(settings, address),
     stdin: script,
     timeoutMs,
     maxOutputBytes,
@@ -50,49 +50,49 @@ export async function runScript(
   })
   return outcome.end.kind === 'exited' && outcome.end.exitCode === 0 && !outcome.timedOut && !outcome.aborted
     ? { ok: true, stdout: outcome.stdout }
-    : failureOf(`${node} (${address})`, settings.keyFile, outcome, timeoutMs)
+    : toShellFailure(`${node} (${address})`, settings.keyFile, outcome, timeoutMs)
 }
 
-export function addressOf({ addresses }: SshSettings, node: string): string | undefined {
+export function findSshAddress({ addresses }: SshSettings, node: string): string | undefined {
   const address = Object.hasOwn(addresses, node) ? addresses[node] : undefined
-  return address !== undefined && isAddress(address) ? address : undefined
+  return address !== undefined && isSafeSshAddress(address) ? address : undefined
 }
 
-/** Describes why ssh failed. `place` is the node name with its address. */
-function failureOf(place: string, keyFile: string, outcome: ChildOutcome, timeoutMs: number): ShellFailure {
+/** Describes why ssh failed. `target` is the node name with its address. */
+function toShellFailure(target: string, keyFile: string, outcome: ChildOutcome, timeoutMs: number): ShellFailure {
   const { end, stdout, stderr } = outcome
   if (end.kind === 'not-started') {
     const code = end.code === 'ENOENT' ? 'not-installed' : end.code === 'ABORTED' ? 'aborted' : 'failed'
-    return { ok: false, code, sentence: `Could not start SSH for ${place}: ${end.sentence}.`, mayHaveHappened: false }
+    return { ok: false, code, sentence: `Could not start SSH for ${target}: ${end.sentence}.`, mayHaveRun: false }
   }
   if (outcome.aborted) {
-    return { ok: false, code: 'aborted', sentence: `The SSH command on ${place} was cancelled.`, mayHaveHappened: true }
+    return { ok: false, code: 'aborted', sentence: `The SSH command on ${target} was cancelled.`, mayHaveRun: true }
   }
   if (outcome.timedOut) {
-    const sentence = `The SSH command on ${place} did not finish within ${durationText(timeoutMs)}.`
-    return { ok: false, code: 'timeout', sentence, mayHaveHappened: true }
+    const sentence = `The SSH command on ${target} did not finish within ${formatDurationText(timeoutMs)}.`
+    return { ok: false, code: 'timeout', sentence, mayHaveRun: true }
   }
   if (end.kind === 'exited' && end.exitCode === EXIT_REFUSED) {
-    const why = /^refused (.{1,200})$/m.exec(stdout)?.[1] ?? 'no reason given'
-    return { ok: false, code: 'refused', sentence: `${place} refused: ${sanitizeOutput(why)}.`, mayHaveHappened: false }
+    const reason = /^refused (.{1,200})$/m.exec(stdout)?.[1] ?? 'no reason given'
+    return { ok: false, code: 'refused', sentence: `${target} refused: ${sanitizeOutput(reason)}.`, mayHaveRun: false }
   }
   if (end.kind === 'exited' && end.exitCode === EXIT_CONNECTION_FAILED)
-    return connectionFailure(place, keyFile, sanitizeOutput(stderr))
-  const how =
+    return classifyConnectionFailure(target, keyFile, sanitizeOutput(stderr))
+  const exitDescription =
     end.kind === 'exited'
       ? `exited with status ${end.exitCode}`
       : end.kind === 'signalled'
         ? `was killed by ${end.signal}`
         : 'did not exit'
-  const words = sanitizeOutput(stderr)
-  const sentence = `The SSH command on ${place} ${how}${words === '' ? '' : `: ${words}`}.`
-  return { ok: false, code: 'failed', sentence, mayHaveHappened: true }
+  const errorOutput = sanitizeOutput(stderr)
+  const sentence = `The SSH command on ${target} ${exitDescription}${errorOutput === '' ? '' : `: ${errorOutput}`}.`
+  return { ok: false, code: 'failed', sentence, mayHaveRun: true }
 }
 
 /** Returns the failure for a script that succeeded without printing the expected output. */
-export function unexpectedOutput(node: string): ShellFailure {
+export function unexpectedOutputFailure(node: string): ShellFailure {
   const sentence = `Unexpected SSH output from ${node}. Check whether its login shell prints anything.`
-  return { ok: false, code: 'malformed-answer', sentence, mayHaveHappened: true }
+  return { ok: false, code: 'malformed-answer', sentence, mayHaveRun: true }
 }
 
 /**
@@ -105,9 +105,9 @@ function prepareKnownHosts(file: string): string | undefined {
     const { uid, gid } = statSync(dirname(file))
     // A command run with sudo must not leave behind a file that the service cannot append to.
     if (process.getuid?.() === 0 && uid !== 0 && !existsSync(file)) {
-      const made = openSync(file, 'wx', 0o600)
-      fchownSync(made, uid, gid)
-      closeSync(made)
+      const fd = openSync(file, 'wx', 0o600)
+      fchownSync(fd, uid, gid)
+      closeSync(fd)
     }
     return undefined
   } catch (error) {
@@ -146,26 +146,26 @@ const SSH_ERRORS: readonly (readonly [RegExp, ShellFailureCode, string])[] = [
 ]
 
 /** Classifies exit status 255, which ssh uses for all of its own errors. */
-function connectionFailure(place: string, keyFile: string, words: string): ShellFailure {
+function classifyConnectionFailure(target: string, keyFile: string, errorOutput: string): ShellFailure {
   for (const [pattern, code, sentence] of SSH_ERRORS) {
     // A connection can also break while the script is running, so the script may have taken effect.
-    if (pattern.test(words)) {
-      const detail = code === 'unreachable' ? ` (${words})` : ''
+    if (pattern.test(errorOutput)) {
+      const detail = code === 'unreachable' ? ` (${errorOutput})` : ''
       // If ssh cannot use the key file, it continues without a key, and the node then refuses the login.
-      const keyProblem = code === 'unauthorized' ? findKeyProblem(keyFile, words) : undefined
+      const keyProblem = code === 'unauthorized' ? findKeyProblem(keyFile, errorOutput) : undefined
       const reason =
         keyProblem === undefined ? `${sentence}${detail}` : `cannot be reached by SSH because ${keyProblem}`
-      return { ok: false, code, sentence: `${place} ${reason}.`, mayHaveHappened: code === 'unreachable' }
+      return { ok: false, code, sentence: `${target} ${reason}.`, mayHaveRun: code === 'unreachable' }
     }
   }
   // ssh prints nothing at our log level if the server closes the connection during the key exchange or the login.
   const reason =
-    words ||
+    errorOutput ||
     'the node closed the connection without giving a reason. Run `journalctl -u ssh` on the node, and check whether fail2ban is blocking the watchdog'
-  return { ok: false, code: 'failed', sentence: `SSH to ${place} failed: ${reason}.`, mayHaveHappened: true }
+  return { ok: false, code: 'failed', sentence: `SSH to ${target} failed: ${reason}.`, mayHaveRun: true }
 }
 
-function findKeyProblem(keyFile: string, words: string): string | undefined {
+function findKeyProblem(keyFile: string, errorOutput: string): string | undefined {
   try {
     accessSync(keyFile, constants.R_OK)
   } catch (error) {
@@ -173,6 +173,6 @@ function findKeyProblem(keyFile: string, words: string): string | undefined {
       ? `the private key ${keyFile} does not exist`
       : `the watchdog's user cannot read the private key ${keyFile}. \`proxmox-watchdog config check\` shows how to fix that`
   }
-  const isUnusable = /Load key .*: (?:invalid format|error in libcrypto|incorrect passphrase)/.test(words)
+  const isUnusable = /Load key .*: (?:invalid format|error in libcrypto|incorrect passphrase)/.test(errorOutput)
   return isUnusable ? `${keyFile} is not a valid private key or is protected by a passphrase` : undefined
 }

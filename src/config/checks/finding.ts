@@ -1,5 +1,5 @@
 import type { Path } from '../path.ts'
-import { closestMatch } from '../problems/nearest.ts'
+import { closestMatch } from '../problems/closest-match.ts'
 
 /** A conflict between two parts of the configuration. `path` locates one part, and `first` locates the other. */
 export type ConfigFinding = {
@@ -8,7 +8,7 @@ export type ConfigFinding = {
   readonly message: string
   readonly value?: string
   readonly suggestion?: string
-  readonly instead?: readonly string[]
+  readonly replacementLines?: readonly string[]
 }
 
 /**
@@ -16,17 +16,18 @@ export type ConfigFinding = {
  * the section where a new one can be added.
  */
 export function describeUnknownName(
-  what: string,
+  kind: string,
   name: string,
-  known: readonly string[],
+  knownNames: readonly string[],
   section: string,
 ): Pick<ConfigFinding, 'message' | 'suggestion'> {
-  const suggestion = closestMatch(name, known)
+  const suggestion = closestMatch(name, knownNames)
   // Treat a name that differs from a known one only in its number (pve3 when pve1 and pve2 exist) as a missing entry
   // rather than a typo.
-  const isNumbered = suggestion?.replaceAll(/\d+/g, '') === name.replaceAll(/\d+/g, '')
-  if (suggestion !== undefined && !isNumbered) return { message: `there is no ${what} named ${name}`, suggestion }
-  const others = [...new Set(known)].slice(0, 10).join(', ')
-  const there = others === '' ? 'none are configured' : `known: ${others}`
-  return { message: `there is no ${what} named ${name} (${there}); add it under \`${section}\`` }
+  const differsOnlyInDigits = suggestion?.replaceAll(/\d+/g, '') === name.replaceAll(/\d+/g, '')
+  if (suggestion !== undefined && !differsOnlyInDigits)
+    return { message: `there is no ${kind} named ${name}`, suggestion }
+  const nameList = [...new Set(knownNames)].slice(0, 10).join(', ')
+  const hint = nameList === '' ? 'none are configured' : `known: ${nameList}`
+  return { message: `there is no ${kind} named ${name} (${hint}); add it under \`${section}\`` }
 }

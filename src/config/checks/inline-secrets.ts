@@ -1,10 +1,10 @@
 import { isRecord } from '../../core/json.ts'
-import { listOf, type Path } from '../path.ts'
-import { suggestSecretReference, yamlLine } from '../problems/written-otherwise.ts'
-import { SECRET_EXPECTED } from '../values.ts'
+import { arrayOrEmpty, type Path } from '../path.ts'
+import { formatYamlLine, suggestSecretReference } from '../problems/suggest-values.ts'
+import { INLINE_SECRET_MESSAGE } from '../values.ts'
 import type { ConfigFinding } from './finding.ts'
 
-const SECRET_OPTION = /(?:password|passwd|passphrase|secret|token|community|credentials?|_kg)$/i
+const SECRET_KEY_PATTERN = /(?:password|passwd|passphrase|secret|token|community|credentials?|_kg)$/i
 
 /**
  * Finds plain-text passwords in free-form options, such as fence agent options and HTTP headers, which the driver's
@@ -13,17 +13,19 @@ const SECRET_OPTION = /(?:password|passwd|passphrase|secret|token|community|cred
 export function findInlineSecrets(data: unknown): ConfigFinding[] {
   if (!isRecord(data)) return []
   return ['powerDevices', 'channels', 'heartbeats'].flatMap((section) =>
-    listOf(data[section]).flatMap((entry, index) => (isRecord(entry) ? findSecretsIn(entry, [section, index]) : [])),
+    arrayOrEmpty(data[section]).flatMap((entry, index) =>
+      isRecord(entry) ? findSecretsInMap(entry, [section, index]) : [],
+    ),
   )
 }
 
-function findSecretsIn(map: Record<string, unknown>, path: Path): ConfigFinding[] {
+function findSecretsInMap(map: Record<string, unknown>, path: Path): ConfigFinding[] {
   return Object.entries(map).flatMap(([key, value]) => {
-    if (isRecord(value)) return findSecretsIn(value, [...path, key])
-    const plain = typeof value === 'string' || typeof value === 'number'
-    if (!plain || !SECRET_OPTION.test(key)) return []
-    const meant = suggestSecretReference(value)
-    const instead = meant === undefined ? {} : { instead: [yamlLine([key], meant)] }
-    return [{ path: [...path, key], message: SECRET_EXPECTED, ...instead }]
+    if (isRecord(value)) return findSecretsInMap(value, [...path, key])
+    const isScalar = typeof value === 'string' || typeof value === 'number'
+    if (!isScalar || !SECRET_KEY_PATTERN.test(key)) return []
+    const suggestion = suggestSecretReference(value)
+    const instead = suggestion === undefined ? {} : { replacementLines: [formatYamlLine([key], suggestion)] }
+    return [{ path: [...path, key], message: INLINE_SECRET_MESSAGE, ...instead }]
   })
 }

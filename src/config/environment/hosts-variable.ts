@@ -1,11 +1,11 @@
 import { isIP } from 'node:net'
-import { extractAddress, suggestName } from '../problems/written-otherwise.ts'
-import { normalizeWord } from '../slips/as-seen.ts'
+import { extractAddress, suggestName } from '../problems/suggest-values.ts'
+import { normalizeWord } from '../typos/normalize.ts'
 import { entryName, isNetworkAddress } from '../values.ts'
 
-export type ListedHost = { readonly name: string; readonly address: string; readonly outlet?: string }
+export type HostsVariableEntry = { readonly name: string; readonly address: string; readonly outlet?: string }
 
-export type ParsedHosts = { readonly hosts: readonly ListedHost[]; readonly problems: readonly HostsProblem[] }
+export type ParsedHosts = { readonly hosts: readonly HostsVariableEntry[]; readonly problems: readonly HostsProblem[] }
 export type HostsProblem = { readonly message: string; readonly value: string }
 
 const HOST_ENTRY_PATTERN = /^(?<name>[^=\s]+)\s*=\s*(?:\[(?<bracketed>[^\]]*)\]|(?<bare>[^@\s]+))(?:@(?<outlet>.*))?$/
@@ -16,25 +16,25 @@ const HOST_ENTRY_PATTERN = /^(?<name>[^=\s]+)\s*=\s*(?:\[(?<bracketed>[^\]]*)\]|
  * `pve2=[fd00::2]@1`.
  */
 export function readHostsVariable(text: string): ParsedHosts {
-  const hosts: ListedHost[] = []
+  const hosts: HostsVariableEntry[] = []
   const problems: HostsProblem[] = []
   // Generated lists often end with a comma.
   const entries = normalizeWord(text).replace(/,\s*$/, '').split(',')
   for (const entry of entries.map(normalizeWord)) {
-    const read = readEntry(entry)
-    if (typeof read === 'string') problems.push({ message: read, value: entry === '' ? '""' : entry })
-    else hosts.push(read)
+    const parsed = parseEntryWithSuggestion(entry)
+    if (typeof parsed === 'string') problems.push({ message: parsed, value: entry === '' ? '""' : entry })
+    else hosts.push(parsed)
   }
   return { hosts, problems }
 }
 
-function readEntry(written: string): ListedHost | string {
-  const read = parseEntry(written)
-  const meant = typeof read === 'string' ? correctedEntry(written) : undefined
-  return typeof read !== 'string' || meant === undefined ? read : `${read}; write ${meant}`
+function parseEntryWithSuggestion(entry: string): HostsVariableEntry | string {
+  const parsed = parseEntry(entry)
+  const suggestion = typeof parsed === 'string' ? suggestCorrectedEntry(entry) : undefined
+  return typeof parsed !== 'string' || suggestion === undefined ? parsed : `${parsed}; write ${suggestion}`
 }
 
-function parseEntry(entry: string): ListedHost | string {
+function parseEntry(entry: string): HostsVariableEntry | string {
   const groups = HOST_ENTRY_PATTERN.exec(entry)?.groups
   if (groups === undefined) return 'expected a comma-separated list of NAME=ADDRESS@OUTLET'
   const { name = '', bracketed, bare, outlet } = groups
@@ -48,9 +48,9 @@ function parseEntry(entry: string): ListedHost | string {
 }
 
 /** Returns a corrected form of a malformed entry, or undefined if it has no usable name and address. */
-function correctedEntry(entry: string): string | undefined {
-  const [, name = '', written = '', outlet = ''] = /^([^=:]+)[=:]\s*([^@]+)(@\s*\d{1,5})?$/.exec(entry) ?? []
-  const address = extractAddress(written.trim())?.address ?? written.trim()
-  const meant = `${suggestName(name)}=${isIP(address) === 6 ? `[${address}]` : address}${outlet.replace(/\s/g, '')}`
-  return typeof parseEntry(meant) === 'string' ? undefined : meant
+function suggestCorrectedEntry(entry: string): string | undefined {
+  const [, name = '', rawAddress = '', outlet = ''] = /^([^=:]+)[=:]\s*([^@]+)(@\s*\d{1,5})?$/.exec(entry) ?? []
+  const address = extractAddress(rawAddress.trim())?.address ?? rawAddress.trim()
+  const suggestion = `${suggestName(name)}=${isIP(address) === 6 ? `[${address}]` : address}${outlet.replace(/\s/g, '')}`
+  return typeof parseEntry(suggestion) === 'string' ? undefined : suggestion
 }

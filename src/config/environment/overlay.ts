@@ -1,18 +1,18 @@
 import { isRecord } from '../../core/json.ts'
-import { listOf } from '../path.ts'
+import { arrayOrEmpty } from '../path.ts'
 import type { Problem, Warning } from '../problem.ts'
-import { ENVIRONMENT, VariableOrigins } from '../problems/origins.ts'
-import { normalizeDuration } from '../problems/shown-value.ts'
+import { ENVIRONMENT_SOURCE, VariableOrigins } from '../problems/origins.ts'
+import { normalizeDuration } from '../problems/value-format.ts'
 import { PLACEHOLDER } from '../secret.ts'
-import { normalizeWord } from '../slips/as-seen.ts'
+import { normalizeWord } from '../typos/normalize.ts'
 import { parseDuration } from '../values.ts'
 import { readHostsVariable } from './hosts-variable.ts'
 import {
   definedVariableNames,
+  ENVIRONMENT_VARIABLES,
   type Environment,
   readVariable,
   STATE_DIRECTORY_VARIABLE,
-  VARIABLES,
   type VariableName,
 } from './variables.ts'
 
@@ -36,12 +36,12 @@ const DEFAULT_STRIP_NAME = 'strip'
  */
 export function overlayEnvironment(data: unknown, env: Environment): OverlayResult {
   const overlay = new EnvironmentOverlay(data, env)
-  const given = definedVariableNames(env)
+  const definedNames = definedVariableNames(env)
   if (data !== undefined && !isRecord(data)) return overlay.result(data)
-  if (data === undefined) overlay.configureWithoutFile(given)
-  overlay.rejectPlaceholders(given)
+  if (data === undefined) overlay.configureWithoutFile(definedNames)
+  overlay.rejectPlaceholders(definedNames)
   overlay.applyNumericVariables()
-  const device = overlay.kasa(given)
+  const device = overlay.kasa(definedNames)
   overlay.hosts(device)
   overlay.stateDirectory()
   return overlay.result(overlay.root)
@@ -66,13 +66,13 @@ class EnvironmentOverlay {
   }
 
   /** Checks that the variables are complete when there is no file. An incomplete set would leave hosts unprotected. */
-  configureWithoutFile(given: readonly VariableName[]): void {
+  configureWithoutFile(definedNames: readonly VariableName[]): void {
     // The schema validates the mode later. The MODE variable is ignored when there is a file, because it may have been
     // set for another program.
     const mode = readVariable(this.#env, 'MODE')
     this.root.mode = mode ?? 'act'
-    this.#origins.set(['mode'], mode === undefined ? ENVIRONMENT : 'MODE')
-    if (given.length === 0) {
+    this.#origins.set(['mode'], mode === undefined ? ENVIRONMENT_SOURCE : 'MODE')
+    if (definedNames.length === 0) {
       const message = 'no configuration found: create a file, or set variables such as HOSTS and KASA_IP'
       this.#problems.push({ path: '', message })
       return
@@ -80,11 +80,11 @@ class EnvironmentOverlay {
     const missing = new Set<VariableName>()
     const hosts = readVariable(this.#env, 'HOSTS')
     if (hosts === undefined) missing.add('HOSTS')
-    const needsStrip = given.some((name) => name in KASA_KEYS) || (hosts?.includes('@') ?? false)
-    for (const name of needsStrip ? KASA_VARIABLES : []) if (!given.includes(name)) missing.add(name)
+    const needsStrip = definedNames.some((name) => name in KASA_KEYS) || (hosts?.includes('@') ?? false)
+    for (const name of needsStrip ? KASA_VARIABLES : []) if (!definedNames.includes(name)) missing.add(name)
     for (const name of missing) {
       const example = name === 'HOSTS' ? ', such as pve1=192.168.1.105@0' : ''
-      const message = `is not set${example}; without a configuration file, it is required in addition to ${given.join(', ')}`
+      const message = `is not set${example}; without a configuration file, it is required in addition to ${definedNames.join(', ')}`
       this.#addProblem(name, message)
     }
   }
@@ -93,11 +93,14 @@ class EnvironmentOverlay {
    * Rejects placeholder values left over from a deployment manifest. Otherwise the watchdog would monitor no hosts or
    * poll a power strip that does not exist.
    */
-  rejectPlaceholders(given: readonly VariableName[]): void {
-    for (const name of given.filter((name) => readVariable(this.#env, name) === PLACEHOLDER)) {
-      const example = VARIABLES.find((known) => known.name === name)?.example ?? ''
-      const suchAs = name === 'KASA_PASSWORD' ? '' : `, such as ${example}`
-      this.#addProblem(name, `is still set to the placeholder ${PLACEHOLDER}: replace it with your own value${suchAs}`)
+  rejectPlaceholders(definedNames: readonly VariableName[]): void {
+    for (const name of definedNames.filter((name) => readVariable(this.#env, name) === PLACEHOLDER)) {
+      const example = ENVIRONMENT_VARIABLES.find((variable) => variable.name === name)?.example ?? ''
+      const exampleSuffix = name === 'KASA_PASSWORD' ? '' : `, such as ${example}`
+      this.#addProblem(
+        name,
+        `is still set to the placeholder ${PLACEHOLDER}: replace it with your own value${exampleSuffix}`,
+      )
     }
   }
 
@@ -122,46 +125,50 @@ class EnvironmentOverlay {
       this.#addProblem(name, value.message, text)
       return
     }
-    const present = this.root[section] ?? {}
+    const currentSection = this.root[section] ?? {}
     // If the section is not a map, leave it unchanged so that schema validation reports the error.
-    if (!isRecord(present)) return
-    this.root[section] = { ...present, [key]: value }
+    if (!isRecord(currentSection)) return
+    this.root[section] = { ...currentSection, [key]: value }
     this.#origins.set([section, key], name)
   }
 
   /** Applies the KASA_* variables. Returns the name of the kasa device if there is exactly one. */
-  kasa(given: readonly VariableName[]): string | undefined {
-    const wanted = KASA_VARIABLES.filter((name) => given.includes(name))
-    const devices = [...listOf(this.root.powerDevices)]
-    const found = devices.flatMap((device, index) => (isRecord(device) && device.driver === 'kasa' ? [index] : []))
+  kasa(definedNames: readonly VariableName[]): string | undefined {
+    const kasaVariables = KASA_VARIABLES.filter((name) => definedNames.includes(name))
+    const devices = [...arrayOrEmpty(this.root.powerDevices)]
+    const kasaIndexes = devices.flatMap((device, index) =>
+      isRecord(device) && device.driver === 'kasa' ? [index] : [],
+    )
     const nameAt = (index: number) => entryNameOrDefault(devices[index], DEFAULT_STRIP_NAME)
-    if (wanted.length > 0 && found.length > 1) {
+    if (kasaVariables.length > 0 && kasaIndexes.length > 1) {
       // With several Kasa devices, it is unclear which one the KASA_* variables refer to. Only KASA_IP is reported as
       // an error, because KASA_USERNAME and KASA_PASSWORD may have been set for the `discover` command.
-      const names = found.map(nameAt).join(', ')
-      if (wanted.includes('KASA_IP'))
+      const names = kasaIndexes.map(nameAt).join(', ')
+      if (kasaVariables.includes('KASA_IP'))
         this.#addProblem(
           'KASA_IP',
-          `the file has ${found.length} kasa devices (${names}), so it is unclear which one this address is for`,
+          `the file has ${kasaIndexes.length} kasa devices (${names}), so it is unclear which one this address is for`,
         )
       return undefined
     }
-    const broken =
+    const isDeviceListInvalid =
       this.root.powerDevices !== undefined && this.root.powerDevices !== null && !Array.isArray(this.root.powerDevices)
-    if (wanted.length === 0 || broken) return found.length === 1 ? nameAt(found[0] as number) : undefined
+    if (kasaVariables.length === 0 || isDeviceListInvalid)
+      return kasaIndexes.length === 1 ? nameAt(kasaIndexes[0] as number) : undefined
     // The missing variables were already reported. Adding an incomplete device would produce duplicate errors.
-    if (this.#hasNoFile && wanted.length < KASA_VARIABLES.length) return undefined
-    const index = found[0] ?? devices.length
-    if (found.length === 0) {
-      if (!this.#hasNoFile && !wanted.includes('KASA_IP')) return undefined
+    if (this.#hasNoFile && kasaVariables.length < KASA_VARIABLES.length) return undefined
+    const index = kasaIndexes[0] ?? devices.length
+    if (kasaIndexes.length === 0) {
+      if (!this.#hasNoFile && !kasaVariables.includes('KASA_IP')) return undefined
       devices.push({ name: DEFAULT_STRIP_NAME, driver: 'kasa' })
-      this.#origins.set(['powerDevices', index], wanted[0] as string)
+      this.#origins.set(['powerDevices', index], kasaVariables[0] as string)
     }
     const device = { ...(devices[index] as Settings) }
     // If the device in the file has no credentials and only one of KASA_USERNAME and KASA_PASSWORD is set, ignore that
     // variable. It was probably set for the `discover` command.
-    const isUnbound = device.username === undefined && device.password === undefined && !wanted.includes('KASA_IP')
-    for (const name of isUnbound && wanted.length === 1 ? [] : wanted) {
+    const lacksCredentialsAndIp =
+      device.username === undefined && device.password === undefined && !kasaVariables.includes('KASA_IP')
+    for (const name of lacksCredentialsAndIp && kasaVariables.length === 1 ? [] : kasaVariables) {
       device[KASA_KEYS[name]] = name === 'KASA_PASSWORD' ? { env: name } : readVariable(this.#env, name)
       this.#origins.set(['powerDevices', index, KASA_KEYS[name]], name)
     }
@@ -175,9 +182,9 @@ class EnvironmentOverlay {
     if (text === undefined || text === PLACEHOLDER) return
     const read = readHostsVariable(text)
     for (const { message, value } of read.problems) this.#addProblem('HOSTS', message, value)
-    const replaced = listOf(this.root.hosts).map((host) => entryNameOrDefault(host, '?'))
-    if (replaced.length > 0) {
-      const sentence = `HOSTS replaces the hosts in the configuration file (${replaced.join(', ')}) and all their settings.`
+    const replacedNames = arrayOrEmpty(this.root.hosts).map((host) => entryNameOrDefault(host, '?'))
+    if (replacedNames.length > 0) {
+      const sentence = `HOSTS replaces the hosts in the configuration file (${replacedNames.join(', ')}) and all their settings.`
       this.#warnings.push({ code: 'hosts-replaced', sentence })
     }
     this.root.hosts = read.hosts.map(({ name, address, outlet }) => {
@@ -186,10 +193,10 @@ class EnvironmentOverlay {
         : { name, address, power: [{ device: device ?? DEFAULT_STRIP_NAME, outlet: Number(outlet) }] }
     })
     this.#origins.set(['hosts'], 'HOSTS')
-    const mapped = read.hosts.find((host) => host.outlet !== undefined)
-    const severalReported = this.#problems.some((problem) => problem.path.startsWith('KASA_'))
-    if (mapped !== undefined && device === undefined && !this.#hasNoFile && !severalReported) {
-      const message = `${mapped.name} is on outlet ${mapped.outlet}, but the file does not have exactly one kasa device; set KASA_IP or list the hosts in the file`
+    const hostWithOutlet = read.hosts.find((host) => host.outlet !== undefined)
+    const hasKasaProblem = this.#problems.some((problem) => problem.path.startsWith('KASA_'))
+    if (hostWithOutlet !== undefined && device === undefined && !this.#hasNoFile && !hasKasaProblem) {
+      const message = `${hostWithOutlet.name} is on outlet ${hostWithOutlet.outlet}, but the file does not have exactly one kasa device; set KASA_IP or list the hosts in the file`
       this.#addProblem('HOSTS', message)
       this.root.hosts = []
     }
@@ -207,7 +214,7 @@ class EnvironmentOverlay {
 
   #addProblem(name: VariableName, message: string, value?: string): void {
     this.#problems.push({
-      file: ENVIRONMENT,
+      file: ENVIRONMENT_SOURCE,
       path: name,
       message,
       value: value?.slice(0, 80),
@@ -216,11 +223,11 @@ class EnvironmentOverlay {
 }
 
 /**
- * Returns the name of a list entry, or `otherwise` if the name is not a string. Schema validation reports an invalid
+ * Returns the name of a list entry, or `defaultName` if the name is not a string. Schema validation reports an invalid
  * name later.
  */
-function entryNameOrDefault(entry: unknown, otherwise: string): string {
-  return isRecord(entry) && typeof entry.name === 'string' ? entry.name : otherwise
+function entryNameOrDefault(entry: unknown, defaultName: string): string {
+  return isRecord(entry) && typeof entry.name === 'string' ? entry.name : defaultName
 }
 
 type InvalidValue = { readonly message: string }

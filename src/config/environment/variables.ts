@@ -3,8 +3,8 @@ export type Environment = Readonly<Record<string, string | undefined>>
 type Variable = {
   readonly name: string
   /** The configuration key that the variable sets, as shown in the generated documentation. */
-  readonly sets: string
-  readonly meaning: string
+  readonly configKey: string
+  readonly description: string
   readonly example: string
 }
 
@@ -12,66 +12,71 @@ type Variable = {
  * The environment variables that configure the watchdog. They can be used without a configuration file, and all except
  * MODE override the file. This list is used to load, detect and document the configuration.
  */
-export const VARIABLES = [
+export const ENVIRONMENT_VARIABLES = [
   {
     name: 'MODE',
-    sets: '`mode` (only if there is no file)',
-    meaning: '`dry-run` only reports what would be switched; `act` switches power. Default: `act`.',
+    configKey: '`mode` (only if there is no file)',
+    description: '`dry-run` only reports what would be switched; `act` switches power. Default: `act`.',
     example: 'dry-run',
   },
   {
     name: 'HOSTS',
-    sets: '`hosts` (replaces the whole list)',
-    meaning:
+    configKey: '`hosts` (replaces the whole list)',
+    description:
       'Comma-separated list of hosts, each as `NAME=ADDRESS@OUTLET`. A host without `@OUTLET` is only monitored. IPv6 addresses go in brackets.',
     example: 'pve1=192.168.1.105@0,nas=192.168.30.10',
   },
   {
     name: 'KASA_IP',
-    sets: '`address` of the kasa device',
-    meaning: 'Address of the power strip.',
+    configKey: '`address` of the kasa device',
+    description: 'Address of the power strip.',
     example: '192.168.1.205',
   },
   {
     name: 'KASA_USERNAME',
-    sets: '`username` of the kasa device',
-    meaning: 'E-mail address of the strip’s TP-Link account.',
+    configKey: '`username` of the kasa device',
+    description: 'E-mail address of the strip’s TP-Link account.',
     example: 'me@example.com',
   },
   {
     name: 'KASA_PASSWORD',
-    sets: '`password` of the kasa device',
-    meaning: 'Password of the TP-Link account. It is read from the variable at each use and never shown.',
+    configKey: '`password` of the kasa device',
+    description: 'Password of the TP-Link account. It is read from the variable at each use and never shown.',
     example: '(secret)',
   },
   {
     name: 'CHECK_INTERVAL',
-    sets: '`rounds.interval`',
-    meaning: 'Interval between checks of each host.',
+    configKey: '`rounds.interval`',
+    description: 'Interval between checks of each host.',
     example: '30',
   },
   {
     name: 'FAILURE_THRESHOLD',
-    sets: '`rounds.failureThreshold`',
-    meaning: 'Number of consecutive checks without a reply before a host is considered dead.',
+    configKey: '`rounds.failureThreshold`',
+    description: 'Number of consecutive checks without a reply before a host is considered dead.',
     example: '3',
   },
   {
     name: 'BOOT_WAIT_TIME',
-    sets: '`recovery.offHold`',
-    meaning: 'How long the power stays off in a power cycle. It is also the default for `recovery.bootGrace`.',
+    configKey: '`recovery.offHold`',
+    description: 'How long the power stays off in a power cycle. It is also the default for `recovery.bootGrace`.',
     example: '600',
   },
   {
     name: 'MAX_POWER_CYCLES',
-    sets: '`recovery.maxCyclesPerOutage`',
-    meaning: 'Maximum number of power cycles per outage.',
+    configKey: '`recovery.maxCyclesPerOutage`',
+    description: 'Maximum number of power cycles per outage.',
     example: '5',
   },
-  { name: 'METRICS_PORT', sets: '`http.port`', meaning: 'TCP port for metrics and the HTTP API.', example: '8000' },
+  {
+    name: 'METRICS_PORT',
+    configKey: '`http.port`',
+    description: 'TCP port for metrics and the HTTP API.',
+    example: '8000',
+  },
 ] as const satisfies readonly Variable[]
 
-export type VariableName = (typeof VARIABLES)[number]['name']
+export type VariableName = (typeof ENVIRONMENT_VARIABLES)[number]['name']
 
 /** This variable names the file to load. `--config` takes precedence. */
 export const CONFIG_FILE_VARIABLE = 'PROXMOX_WATCHDOG_CONFIG'
@@ -95,5 +100,7 @@ export function readVariable(env: Environment, name: string): string | undefined
 
 /** Returns the configuration variables that are set. MODE is excluded because it may be set for another program. */
 export function definedVariableNames(env: Environment): VariableName[] {
-  return VARIABLES.map(({ name }) => name).filter((name) => name !== 'MODE' && readVariable(env, name) !== undefined)
+  return ENVIRONMENT_VARIABLES.map(({ name }) => name).filter(
+    (name) => name !== 'MODE' && readVariable(env, name) !== undefined,
+  )
 }

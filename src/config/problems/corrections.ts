@@ -1,9 +1,9 @@
 import type { z } from 'zod'
 import { isRecord } from '../../core/json.ts'
 import { type Path, valueAt } from '../path.ts'
-import { normalizeWord } from '../slips/as-seen.ts'
-import { DURATION_EXPECTED, VARIABLE_EXPECTED } from '../values.ts'
-import { normalizeBooleanWord, normalizeDuration } from './shown-value.ts'
+import { normalizeWord } from '../typos/normalize.ts'
+import { INVALID_DURATION_MESSAGE, INVALID_VARIABLE_MESSAGE } from '../values.ts'
+import { normalizeBooleanWord, normalizeDuration } from './value-format.ts'
 
 type Issue = z.core.$ZodIssue
 
@@ -24,21 +24,23 @@ type Correction = { readonly path: Path; readonly value: unknown }
 
 function correctionsForIssue(issue: Issue, base: Path, data: unknown): Correction[] {
   const path = [...base, ...(issue.path as Path)]
-  const given = valueAt(data, path)
+  const rawValue = valueAt(data, path)
   if (issue.code === 'invalid_union' && !('discriminator' in issue)) {
-    const found = issue.errors.map((form) => form.flatMap((one) => correctionsForIssue(one, path, data)))
-    return found.find((some) => some.length > 0) ?? []
+    const found = issue.errors.map((memberIssues) =>
+      memberIssues.flatMap((nestedIssue) => correctionsForIssue(nestedIssue, path, data)),
+    )
+    return found.find((corrections) => corrections.length > 0) ?? []
   }
-  if (typeof given !== 'string') return []
+  if (typeof rawValue !== 'string') return []
   // Outlet names come from the device and may contain any character, so they are only trimmed.
-  const value = path.at(-1) === 'outlet' ? given.trim() : correctedValue(given, issue)
-  return value === undefined || value === given ? [] : [{ path, value }]
+  const value = path.at(-1) === 'outlet' ? rawValue.trim() : correctedValue(rawValue, issue)
+  return value === undefined || value === rawValue ? [] : [{ path, value }]
 }
 
-function correctedValue(given: string, issue: Issue): unknown {
-  const word = normalizeWord(given)
-  if (issue.message === DURATION_EXPECTED) return normalizeDuration(word)
-  if (issue.message === VARIABLE_EXPECTED) return word.replace(/^\$(?:\{(\w+)\}|(\w+))$/, '$1$2')
+function correctedValue(rawValue: string, issue: Issue): unknown {
+  const word = normalizeWord(rawValue)
+  if (issue.message === INVALID_DURATION_MESSAGE) return normalizeDuration(word)
+  if (issue.message === INVALID_VARIABLE_MESSAGE) return word.replace(/^\$(?:\{(\w+)\}|(\w+))$/, '$1$2')
   if (issue.code === 'invalid_type') {
     if (issue.expected === 'boolean') return parseBooleanWord(word)
     const isNumber = ['number', 'int'].includes(issue.expected)
@@ -50,8 +52,8 @@ function correctedValue(given: string, issue: Issue): unknown {
 }
 
 function parseBooleanWord(word: string): boolean | undefined {
-  const nearest = normalizeBooleanWord(word)
-  return nearest === undefined || /^[01]$/.test(word) ? undefined : nearest === 'true'
+  const normalized = normalizeBooleanWord(word)
+  return normalized === undefined || /^[01]$/.test(word) ? undefined : normalized === 'true'
 }
 
 /** Returns the allowed values, or undefined if the issue is not about a fixed set of values. */
@@ -63,13 +65,13 @@ function allowedValues(issue: Issue): readonly string[] | undefined {
 
 /** Sets the value at `path`. It copies the maps and lists along the path, so the input is not modified. */
 function withValueAtPath(data: unknown, path: Path, value: unknown): unknown {
-  const [step, ...rest] = path
-  if (step === undefined) return value
-  if (Array.isArray(data)) return data.with(step as number, withValueAtPath(data[step as number], rest, value))
+  const [segment, ...rest] = path
+  if (segment === undefined) return value
+  if (Array.isArray(data)) return data.with(segment as number, withValueAtPath(data[segment as number], rest, value))
   if (!isRecord(data)) return data
   const copy = Object.assign(Object.create(Object.getPrototypeOf(data)), data) as Record<string, unknown>
-  Object.defineProperty(copy, step, {
-    value: withValueAtPath(data[step], rest, value),
+  Object.defineProperty(copy, segment, {
+    value: withValueAtPath(data[segment], rest, value),
     enumerable: true,
     configurable: true,
     writable: true,

@@ -1,32 +1,34 @@
 import type { z } from 'zod'
 import { isRecord } from '../../core/json.ts'
-import { type JsonSchema, keysAt, sectionsWithKey } from '../json-schema.ts'
+import { findSectionsWithKey, type JsonSchema, listAllowedKeys } from '../json-schema.ts'
 import { formatPath, type Path, valueAt } from '../path.ts'
 import type { Problem } from '../problem.ts'
-import { ADDRESS_EXPECTED_PREFIX, DURATION_EXPECTED, SECRET_EXPECTED } from '../values.ts'
-import { suggestHostEntry, suggestLines, suggestProbeEntry } from './instead.ts'
-import { closestMatch } from './nearest.ts'
-import { problemAt, type ValueSources } from './origins.ts'
-import { expectedOneOfMessage, NO_MATCHING_FORMAT } from './sentences.ts'
-import { formatValueForMessage, mayBeSecret } from './shown-value.ts'
-import { suggestSecretReference, yamlLine } from './written-otherwise.ts'
+import { INLINE_SECRET_MESSAGE, INVALID_ADDRESS_PREFIX, INVALID_DURATION_MESSAGE } from '../values.ts'
+import { closestMatch } from './closest-match.ts'
+import { expectedOneOfMessage, NO_MATCHING_FORMAT } from './issue-messages.ts'
+import { createProblemAtPath, type ValueSources } from './origins.ts'
+import { suggestHostEntry, suggestLines, suggestProbeEntry } from './suggest-lines.ts'
+import { formatYamlLine, suggestSecretReference } from './suggest-values.ts'
+import { formatValueForMessage, mayBeSecret } from './value-format.ts'
 
 type Issue = z.core.$ZodIssue
 export type IssueContext = { readonly data: unknown; readonly places: ValueSources; readonly schema: () => JsonSchema }
 
 /** Converts schema issues into problems with positions, values and suggestions. */
-export function issueProblems(
+export function issuesToProblems(
   issues: readonly Issue[],
   data: unknown,
-  places: ValueSources,
+  sources: ValueSources,
   schema: () => JsonSchema,
 ): Problem[] {
-  const context = { data, places, schema }
+  const context = { data, places: sources, schema }
   // Length errors are dropped for a value of the wrong type, such as a string in place of a list.
-  const placeOf = ({ path }: Issue) => formatPath(path as Path)
-  const ofWrongKind = new Set(issues.filter(({ code }) => code === 'invalid_type').map(placeOf))
-  const relevant = issues.filter((issue) => !/^too_/.test(issue.code) || !ofWrongKind.has(placeOf(issue)))
-  return relevant.flatMap((issue) => issueToProblems(issue, [], context))
+  const formatIssuePath = ({ path }: Issue) => formatPath(path as Path)
+  const wrongTypePaths = new Set(issues.filter(({ code }) => code === 'invalid_type').map(formatIssuePath))
+  const relevantIssues = issues.filter(
+    (issue) => !/^too_/.test(issue.code) || !wrongTypePaths.has(formatIssuePath(issue)),
+  )
+  return relevantIssues.flatMap((issue) => issueToProblems(issue, [], context))
 }
 
 function issueToProblems(issue: Issue, base: Path, context: IssueContext): Problem[] {
@@ -34,18 +36,18 @@ function issueToProblems(issue: Issue, base: Path, context: IssueContext): Probl
   const probe = suggestProbeEntry(path, context)
   if (probe !== undefined) {
     const message = 'expected a probe type, or a map with the type as its key and the settings as its value'
-    return [createProblem(message, probe.path, context, { instead: [probe.line], showShape: false })]
+    return [createProblem(message, probe.path, context, { replacementLines: [probe.line], showValueType: false })]
   }
   const host = suggestHostEntry(path, context)
   if (host !== undefined) {
     const message = 'each entry needs a `name` key, followed by its settings'
-    return [createProblem(message, host.path, context, { instead: host.lines, showShape: false })]
+    return [createProblem(message, host.path, context, { replacementLines: host.lines, showValueType: false })]
   }
-  const written = findMisspelledKey(path, context)
+  const misspelledKey = findMisspelledKey(path, context)
   // If an entry's `driver` or `type` key is misspelled, the schema does not check its keys at all, so the typo is
   // reported here.
-  if (written !== undefined)
-    return 'discriminator' in issue ? [unknownKeyProblem(written, path.slice(0, -1), context)] : []
+  if (misspelledKey !== undefined)
+    return 'discriminator' in issue ? [unknownKeyProblem(misspelledKey, path.slice(0, -1), context)] : []
   if (issue.code === 'unrecognized_keys') return issue.keys.map((key) => unknownKeyProblem(key, path, context))
   if (issue.code === 'invalid_union') {
     if ('discriminator' in issue) return [unknownVariantProblem(issue, path, context)]
@@ -58,18 +60,21 @@ function issueToProblems(issue: Issue, base: Path, context: IssueContext): Probl
 function findMisspelledKey(path: Path, context: IssueContext): string | undefined {
   const [map, key] = [valueAt(context.data, path.slice(0, -1)), path.at(-1)]
   if (!isRecord(map) || typeof key !== 'string' || Object.hasOwn(map, key)) return undefined
-  const known = keysAt(context.schema(), context.data, path.slice(0, -1))
-  return Object.keys(map).find((one) => !known.includes(one) && suggestKey(one, known, map) === key)
+  const allowedKeys = listAllowedKeys(context.schema(), context.data, path.slice(0, -1))
+  return Object.keys(map).find(
+    (candidate) => !allowedKeys.includes(candidate) && suggestKey(candidate, allowedKeys, map) === key,
+  )
 }
 
 /** Returns the known key that was probably intended by a typo such as `nam` or `name pve1`. */
-function suggestKey(key: string, known: readonly string[], map: unknown): string | undefined {
+function suggestKey(key: string, allowedKeys: readonly string[], map: unknown): string | undefined {
   const [, word = ''] = KEY_WITHOUT_COLON.exec(key) ?? []
-  if (known.includes(word)) return word
-  const others = KEY_SYNONYMS.find(([words]) => words.test(key.replaceAll(/[-_ ]/g, '')))?.[1]
+  if (allowedKeys.includes(word)) return word
+  const synonyms = KEY_SYNONYMS.find(([pattern]) => pattern.test(key.replaceAll(/[-_ ]/g, '')))?.[1]
   return (
-    others?.find((one) => known.includes(one) && !(isRecord(map) && Object.hasOwn(map, one))) ??
-    closestMatch(key, known)
+    synonyms?.find(
+      (candidate) => allowedKeys.includes(candidate) && !(isRecord(map) && Object.hasOwn(map, candidate)),
+    ) ?? closestMatch(key, allowedKeys)
   )
 }
 
@@ -93,17 +98,18 @@ const KEY_WITHOUT_COLON = /^([A-Za-z]+)[ =:]+([^\s[\]{}][^[\]{}]*)$/
  * Reports the errors of the union member whose type (string or map) matches the value, since those are the useful ones.
  */
 function closestAlternativeProblems(
-  forms: readonly (readonly Issue[])[],
+  issuesByMember: readonly (readonly Issue[])[],
   path: Path,
   context: IssueContext,
 ): Problem[] {
   const value = valueAt(context.data, path)
-  const isText = typeof value === 'string'
-  const isOtherKind = (issue: Issue) =>
-    issue.path.length === 0 && (issue.code === 'invalid_type' || (issue.code === 'invalid_value' && !isText))
-  const written = forms.find((issues) => !issues.some(isOtherKind))
-  if (written !== undefined && value !== null) return written.flatMap((issue) => issueToProblems(issue, path, context))
-  const messages = new Set(forms.flat().map((issue) => describeAlternative(issue.message)))
+  const isString = typeof value === 'string'
+  const isTypeMismatch = (issue: Issue) =>
+    issue.path.length === 0 && (issue.code === 'invalid_type' || (issue.code === 'invalid_value' && !isString))
+  const memberIssues = issuesByMember.find((issues) => !issues.some(isTypeMismatch))
+  if (memberIssues !== undefined && value !== null)
+    return memberIssues.flatMap((issue) => issueToProblems(issue, path, context))
+  const messages = new Set(issuesByMember.flat().map((issue) => describeAlternative(issue.message)))
   messages.delete(NO_MATCHING_FORMAT)
   const message = messages.size === 0 ? NO_MATCHING_FORMAT : `expected ${[...messages].join(' or ')}`
   return [createProblem(message, path, context)]
@@ -111,88 +117,89 @@ function closestAlternativeProblems(
 
 /** Turns a union member's error message into a noun phrase that can be joined with the others. */
 function describeAlternative(message: string): string {
-  return message === SECRET_EXPECTED ? '{ env: NAME } or { file: PATH }' : message.replace(/^expected /, '')
+  return message === INLINE_SECRET_MESSAGE ? '{ env: NAME } or { file: PATH }' : message.replace(/^expected /, '')
 }
 
 function unknownKeyProblem(key: string, path: Path, context: IssueContext): Problem {
-  const candidates = keysAt(context.schema(), context.data, path)
+  const candidates = listAllowedKeys(context.schema(), context.data, path)
   const inProbes = path.at(-2) === 'probes'
   const [, word = '', value] = KEY_WITHOUT_COLON.exec(key) ?? []
   if (candidates.includes(word)) {
-    const instead = mayBeSecret([...path, word]) ? {} : { instead: [`${word}: ${value}`] }
-    return problemAt(context.places, [...path, word], {
+    const instead = mayBeSecret([...path, word]) ? {} : { replacementLines: [`${word}: ${value}`] }
+    return createProblemAtPath(context.places, [...path, word], {
       message: 'expected a colon and a space after the key',
       ...instead,
     })
   }
   const suggestion = suggestKey(key, candidates, valueAt(context.data, path))
-  const home = suggestion === undefined ? sectionsWithKey(context.schema(), key) : []
+  const parentSections = suggestion === undefined ? findSectionsWithKey(context.schema(), key) : []
   const message = inProbes ? `unknown probe type \`${key}\`` : `\`${key}\` is not a known key`
-  const more =
-    home.length > 0
-      ? `; it belongs under \`${home.join('` or `')}\``
+  const hint =
+    parentSections.length > 0
+      ? `; it belongs under \`${parentSections.join('` or `')}\``
       : suggestion === undefined && candidates.length > 0
         ? ` (known: ${candidates.join(', ')})`
         : ''
-  return problemAt(context.places, [...path, key], { message: message + more, suggestion }, 'key')
+  return createProblemAtPath(context.places, [...path, key], { message: message + hint, suggestion }, 'key')
 }
 
 function unknownVariantProblem(issue: Issue, path: Path, context: IssueContext): Problem {
   const options = ((issue as { options?: readonly unknown[] }).options ?? []).map(String)
-  const given = valueAt(context.data, path)
-  if (given === undefined || given === null) {
-    return problemAt(context.places, path, {
+  const value = valueAt(context.data, path)
+  if (value === undefined || value === null) {
+    return createProblemAtPath(context.places, path, {
       message: `\`${path.at(-1)}\` is required: ${expectedOneOfMessage(options)}`,
     })
   }
   const message = `unknown ${path.at(-1)}: ${expectedOneOfMessage(options)}`
   return createProblem(message, path, context, {
-    suggestion: typeof given === 'string' ? closestMatch(given, options) : undefined,
+    suggestion: typeof value === 'string' ? closestMatch(value, options) : undefined,
   })
 }
 
 function invalidValueProblem(issue: Issue, path: Path, context: IssueContext): Problem {
   const value = valueAt(context.data, path)
-  const instead = suggestLines(issue, path, context)
+  const replacementLines = suggestLines(issue, path, context)
   const isNumber = issue.code === 'invalid_type' && issue.expected === 'string' && typeof value === 'number'
-  if (isNumber && issue.message !== DURATION_EXPECTED && !issue.message.startsWith(ADDRESS_EXPECTED_PREFIX)) {
-    return createProblem(`${issue.message}; put the number in quotes`, path, context, { instead })
+  if (isNumber && issue.message !== INVALID_DURATION_MESSAGE && !issue.message.startsWith(INVALID_ADDRESS_PREFIX)) {
+    return createProblem(`${issue.message}; put the number in quotes`, path, context, { replacementLines })
   }
   return createProblem(issue.message, path, context, {
-    suggestion: instead === undefined ? suggestionFor(issue, value) : undefined,
-    instead,
+    suggestion: replacementLines === undefined ? suggestAllowedValue(issue, value) : undefined,
+    replacementLines,
     // A custom validation rule that involves several keys may report its error at a key that is absent. Such a key must
     // not be described as required.
     required: issue.code !== 'custom',
     // The message says that a list or a map was found only if the error is about the type of the value.
-    showShape: issue.code === 'invalid_type',
+    showValueType: issue.code === 'invalid_type',
   })
 }
 
-function suggestionFor(issue: Issue, value: unknown): string | undefined {
+function suggestAllowedValue(issue: Issue, value: unknown): string | undefined {
   if (issue.code !== 'invalid_value' || typeof value !== 'string') return undefined
   return closestMatch(value, issue.values.map(String))
 }
 
 type ProblemDetails = {
   readonly suggestion?: string | undefined
-  readonly instead?: readonly string[] | undefined
+  readonly replacementLines?: readonly string[] | undefined
   readonly required?: boolean
-  readonly showShape?: boolean
+  readonly showValueType?: boolean
 }
 
 function createProblem(message: string, path: Path, context: IssueContext, details: ProblemDetails = {}): Problem {
-  const { suggestion, instead, required = true, showShape = true } = details
+  const { suggestion, replacementLines, required = true, showValueType = true } = details
   const value = valueAt(context.data, path)
   const missing = value === undefined && required && isRecord(valueAt(context.data, path.slice(0, -1)))
-  const secret = message === SECRET_EXPECTED || mayBeSecret(path)
-  const shown = secret || (typeof value === 'object' && !showShape) ? undefined : formatValueForMessage(value)
-  const reference = message === SECRET_EXPECTED ? suggestSecretReference(value) : undefined
+  const isSecret = message === INLINE_SECRET_MESSAGE || mayBeSecret(path)
+  const displayValue =
+    isSecret || (typeof value === 'object' && !showValueType) ? undefined : formatValueForMessage(value)
+  const reference = message === INLINE_SECRET_MESSAGE ? suggestSecretReference(value) : undefined
   const prefix = missing ? `\`${path.at(-1)}\` is required: ` : value === null ? 'the value is empty: ' : ''
-  return problemAt(context.places, path, {
+  return createProblemAtPath(context.places, path, {
     message: prefix + message,
-    value: shown,
-    ...(secret ? {} : { suggestion, instead }),
-    ...(reference === undefined ? {} : { instead: [yamlLine(path, reference)] }),
+    value: displayValue,
+    ...(isSecret ? {} : { suggestion, replacementLines }),
+    ...(reference === undefined ? {} : { replacementLines: [formatYamlLine(path, reference)] }),
   })
 }

@@ -2,7 +2,7 @@ import { formatPath, type Path } from '../path.ts'
 import type { Problem } from '../problem.ts'
 import type { Position, SourceDocument } from '../yaml/document.ts'
 
-export const ENVIRONMENT = 'environment'
+export const ENVIRONMENT_SOURCE = 'environment'
 
 /** Records which environment variable set each value that did not come from the file. */
 export class VariableOrigins {
@@ -31,28 +31,28 @@ export class VariableOrigins {
 export type ValueSources = { readonly document?: SourceDocument | undefined; readonly origins: VariableOrigins }
 
 /** Creates a problem that points to the line or variable that set the value at `path`. */
-export function problemAt(
-  places: ValueSources,
+export function createProblemAtPath(
+  sources: ValueSources,
   path: Path,
-  found: Omit<Problem, 'file' | 'line' | 'column' | 'path'>,
+  details: Omit<Problem, 'file' | 'line' | 'column' | 'path'>,
   at: 'key' | 'value' = 'value',
 ): Problem {
-  const variable = places.origins.variable(path)
-  const { document } = places
+  const variable = sources.origins.variable(path)
+  const { document } = sources
   if (variable !== undefined || document === undefined) {
-    const tail = formatPath(path)
-    const message = variable === undefined || tail === '' ? found.message : `${found.message} (${tail})`
+    const pathText = formatPath(path)
+    const message = variable === undefined || pathText === '' ? details.message : `${details.message} (${pathText})`
     // Drop the suggested YAML lines, because the value came from an environment variable.
-    const { instead: _, ...rest } = found
-    return { ...rest, file: ENVIRONMENT, path: variable ?? tail, message }
+    const { replacementLines: _, ...rest } = details
+    return { ...rest, file: ENVIRONMENT_SOURCE, path: variable ?? pathText, message }
   }
-  return { ...found, file: document.file, ...document.position(path, at), path: formatPath(path) }
+  return { ...details, file: document.file, ...document.position(path, at), path: formatPath(path) }
 }
 
 /** Describes where a value was set, such as `line 31` or `from HOSTS`, for a message about a conflicting value. */
-export function describeLocation(places: ValueSources, path: Path): string {
-  const variable = places.origins.variable(path)
+export function describeLocation(sources: ValueSources, path: Path): string {
+  const variable = sources.origins.variable(path)
   if (variable !== undefined) return `from ${variable}`
-  const position: Position | undefined = places.document?.position(path)
+  const position: Position | undefined = sources.document?.position(path)
   return position === undefined ? 'given' : `line ${position.line}`
 }

@@ -1,8 +1,8 @@
 import { isDeepStrictEqual } from 'node:util'
-import { VARIABLES } from '../environment/variables.ts'
+import { ENVIRONMENT_VARIABLES } from '../environment/variables.ts'
 import { configurationJsonSchema, type JsonSchema } from '../json-schema.ts'
 import type { Registries } from '../registry.ts'
-import { isSecret, keyTable, table } from './table.ts'
+import { isSecret, renderKeyTable, renderMarkdownTable } from './table.ts'
 
 const GENERATED_NOTICE = '<!-- Generated from the schema by `npm run generate`; do not edit. -->'
 
@@ -14,12 +14,12 @@ export function renderReference(registries: Registries): string {
     GENERATED_NOTICE,
     INTRODUCTION,
     '## The file',
-    keyTable(schema),
+    renderKeyTable(schema),
     ...Object.entries(schema.properties ?? {}).flatMap(([name, section]) =>
       renderKeySections([name], section, new Map()),
     ),
-    ...probeSections(schema, registries),
-    ...environmentSection(),
+    ...renderProbeSections(schema, registries),
+    ...renderEnvironmentSection(),
   ]
   return `${parts.join('\n\n')}\n`
 }
@@ -51,87 +51,103 @@ function renderKeySections(
   kind?: string,
 ): string[] {
   // Probes are skipped here because they are documented once, in a section of their own.
-  const forms = path.at(-1) === 'probes' ? [] : objectSchemasIn(schema)
+  const variants = path.at(-1) === 'probes' ? [] : findObjectSchemas(schema)
   // Alternatives that have one key each, such as the forms of `tls`, are shown in their parent's table row.
-  const isInline = forms.length > 1 && forms.every((form) => Object.keys(form.properties ?? {}).length === 1)
-  if (forms.length === 0 || isInline) return []
-  const section = (map: JsonSchema, ofKind: string | undefined, ...introduction: string[]) => {
-    const title = `${path.join('.')}${ofKind === undefined ? '' : `: ${ofKind}`}`
-    const heading = `${path.length === 1 && ofKind === undefined ? '##' : '###'} ${title}`
-    const keys = keyTable(map)
-    const earlier = ofKind === undefined ? titles.get(keys) : undefined
-    if (earlier !== undefined)
-      return [heading, `This section has the same keys as [${earlier}](#${anchorOf(earlier)}).`]
+  const isInline =
+    variants.length > 1 && variants.every((variant) => Object.keys(variant.properties ?? {}).length === 1)
+  if (variants.length === 0 || isInline) return []
+  const renderSection = (map: JsonSchema, sectionKind: string | undefined, ...introduction: string[]) => {
+    const title = `${path.join('.')}${sectionKind === undefined ? '' : `: ${sectionKind}`}`
+    const heading = `${path.length === 1 && sectionKind === undefined ? '##' : '###'} ${title}`
+    const keys = renderKeyTable(map)
+    const earlierTitle = sectionKind === undefined ? titles.get(keys) : undefined
+    if (earlierTitle !== undefined)
+      return [heading, `This section has the same keys as [${earlierTitle}](#${toAnchor(earlierTitle)}).`]
     titles.set(keys, title)
-    const below = Object.entries(map.properties ?? {}).flatMap(([key, one]) =>
-      renderKeySections([...path, key], one, titles, ofKind),
+    const nestedSections = Object.entries(map.properties ?? {}).flatMap(([key, childSchema]) =>
+      renderKeySections([...path, key], childSchema, titles, sectionKind),
     )
-    return [heading, ...introduction, keys, ...below]
+    return [heading, ...introduction, keys, ...nestedSections]
   }
   const description = path.length === 1 && schema.description !== undefined ? [schema.description] : []
-  const [first = {}] = forms
-  if (forms.length === 1)
-    return section(first, kind, ...description, ...(schema.items ? ['Each entry has these keys:'] : []))
-  const { tag, shared, kinds } = splitByKind(forms)
+  const [first = {}] = variants
+  if (variants.length === 1)
+    return renderSection(first, kind, ...description, ...(schema.items ? ['Each entry has these keys:'] : []))
+  const { tag, shared, kinds } = splitByKind(variants)
   return [
-    ...section(shared, kind, ...description, `Each entry has these keys, plus the keys specific to its \`${tag}\`:`),
-    ...kinds.flatMap(([name, own]) => section(own, name)),
+    ...renderSection(
+      shared,
+      kind,
+      ...description,
+      `Each entry has these keys, plus the keys specific to its \`${tag}\`:`,
+    ),
+    ...kinds.flatMap(([name, kindSchema]) => renderSection(kindSchema, name)),
   ]
 }
 
-const anchorOf = (title: string) => title.toLowerCase().replace(/[.:]/g, '').replaceAll(' ', '-')
+const toAnchor = (title: string) => title.toLowerCase().replace(/[.:]/g, '').replaceAll(' ', '-')
 
 /** Returns the object schemas that the value can match. For a list or dictionary, it returns those of the entries. */
-function objectSchemasIn(schema: JsonSchema): JsonSchema[] {
+function findObjectSchemas(schema: JsonSchema): JsonSchema[] {
   if (isSecret(schema)) return []
   if (schema.properties !== undefined) return [schema]
-  const inner = schema.oneOf ?? schema.anyOf ?? [schema.items ?? schema.additionalProperties]
-  return inner.flatMap((one) => (typeof one === 'object' ? objectSchemasIn(one) : []))
+  const children = schema.oneOf ?? schema.anyOf ?? [schema.items ?? schema.additionalProperties]
+  return children.flatMap((childSchema) => (typeof childSchema === 'object' ? findObjectSchemas(childSchema) : []))
 }
 
 /**
  * Splits the members of a union that is discriminated by a key such as `driver` into their common keys and the keys
  * specific to each member.
  */
-function splitByKind(forms: readonly JsonSchema[]) {
-  const { properties = {}, required } = forms[0] ?? {}
-  const tag = Object.keys(properties).find((key) => forms.every((form) => form.properties?.[key]?.const !== undefined))
+function splitByKind(variants: readonly JsonSchema[]) {
+  const { properties = {}, required } = variants[0] ?? {}
+  const tag = Object.keys(properties).find((key) =>
+    variants.every((variant) => variant.properties?.[key]?.const !== undefined),
+  )
   if (tag === undefined) throw new Error(`None of the keys ${Object.keys(properties)} distinguishes the union members.`)
-  const isShared = (key: string) => forms.every((form) => isDeepStrictEqual(form.properties?.[key], properties[key]))
-  const pick = (form: JsonSchema, shared: boolean) =>
-    Object.fromEntries(Object.entries(form.properties ?? {}).filter(([key]) => key !== tag && isShared(key) === shared))
-  const names = forms.map((form) => `${form.properties?.[tag]?.const}`)
-  const tagged = { [tag]: { description: properties[tag]?.description, enum: names } }
+  const isShared = (key: string) =>
+    variants.every((variant) => isDeepStrictEqual(variant.properties?.[key], properties[key]))
+  const pick = (variant: JsonSchema, shared: boolean) =>
+    Object.fromEntries(
+      Object.entries(variant.properties ?? {}).filter(([key]) => key !== tag && isShared(key) === shared),
+    )
+  const names = variants.map((variant) => `${variant.properties?.[tag]?.const}`)
+  const tagProperty = { [tag]: { description: properties[tag]?.description, enum: names } }
   return {
     tag,
-    shared: { properties: { ...tagged, ...pick({ properties }, true) }, required },
-    kinds: forms.map((form, index) => [names[index], { ...form, properties: pick(form, false) }] as const),
+    shared: { properties: { ...tagProperty, ...pick({ properties }, true) }, required },
+    kinds: variants.map((variant, index) => [names[index], { ...variant, properties: pick(variant, false) }] as const),
   }
 }
 
-function probeSections(schema: JsonSchema, registries: Registries): string[] {
-  const forms = schema.properties?.hosts?.items?.properties?.probes?.items?.anyOf ?? []
-  const settings = forms.find((form) => form.properties !== undefined)?.properties ?? {}
+function renderProbeSections(schema: JsonSchema, registries: Registries): string[] {
+  const variants = schema.properties?.hosts?.items?.properties?.probes?.items?.anyOf ?? []
+  const settings = variants.find((variant) => variant.properties !== undefined)?.properties ?? {}
   return [
     '## Probes',
     'In a list of probes, a type name such as `icmp` uses the default settings. To change them, write a map such as `{ https: { port: 443 } }`.',
     ...Object.keys(registries.probes).flatMap((kind) => {
-      const known = settings[kind] ?? {}
-      const hasKeys = Object.keys(known.properties ?? {}).length > 0
-      return [`### Probe ${kind}`, hasKeys ? keyTable(known) : 'No settings.']
+      const probeSchema = settings[kind] ?? {}
+      const hasKeys = Object.keys(probeSchema.properties ?? {}).length > 0
+      return [`### Probe ${kind}`, hasKeys ? renderKeyTable(probeSchema) : 'No settings.']
     }),
   ]
 }
 
-function environmentSection(): string[] {
+function renderEnvironmentSection(): string[] {
   return [
     '## Environment',
     `These variables can replace the configuration file. The mode then defaults to \`act\`, and the power strip is named
 \`strip\`. If there is a file, every variable except \`MODE\` overrides it. Specify times in seconds or as durations. An empty
 variable is treated as unset.`,
-    table(
+    renderMarkdownTable(
       ['Variable', 'Sets', 'Example', 'Meaning'],
-      VARIABLES.map(({ name, sets, example, meaning }) => [`\`${name}\``, sets, `\`${example}\``, meaning]),
+      ENVIRONMENT_VARIABLES.map(({ name, configKey, example, description }) => [
+        `\`${name}\``,
+        configKey,
+        `\`${example}\``,
+        description,
+      ]),
     ),
     '`STATE_DIRECTORY`, which systemd sets, is used as the state directory if the file does not specify one.',
   ]

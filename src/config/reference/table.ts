@@ -1,20 +1,20 @@
 import type { JsonSchema } from '../json-schema.ts'
 
 /** Returns a Markdown table of the keys of a map, in the order of the schema. */
-export function keyTable(schema: JsonSchema): string {
+export function renderKeyTable(schema: JsonSchema): string {
   const rows = Object.entries(schema.properties ?? {}).map(([key, property]) => [
     `\`${key}\``,
     describeType(property),
     describeDefault(property, schema.required?.includes(key) ?? false),
     property.description ?? '',
   ])
-  return table(['Key', 'Type', 'Default', 'Meaning'], rows)
+  return renderMarkdownTable(['Key', 'Type', 'Default', 'Meaning'], rows)
 }
 
-export function table(head: readonly string[], rows: readonly (readonly string[])[]): string {
-  const line = (cells: readonly string[]) =>
+export function renderMarkdownTable(header: readonly string[], rows: readonly (readonly string[])[]): string {
+  const renderRow = (cells: readonly string[]) =>
     `| ${cells.map((cell) => cell.replaceAll('|', '\\|').replaceAll('\n', ' ')).join(' | ')} |`
-  return [line(head), line(head.map(() => '---')), ...rows.map(line)].join('\n')
+  return [renderRow(header), renderRow(header.map(() => '---')), ...rows.map(renderRow)].join('\n')
 }
 
 function describeDefault(schema: JsonSchema, required: boolean): string {
@@ -24,7 +24,7 @@ function describeDefault(schema: JsonSchema, required: boolean): string {
   if (Array.isArray(value)) return `\`[${value.join(', ')}]\``
   if (typeof value === 'object' && value !== null) {
     const entries = Object.entries(value)
-    return entries.length === 0 ? '' : `\`{ ${entries.map(([key, one]) => `${key}: ${one}`).join(', ')} }\``
+    return entries.length === 0 ? '' : `\`{ ${entries.map(([key, item]) => `${key}: ${item}`).join(', ')} }\``
   }
   return `\`${value}\``
 }
@@ -36,8 +36,8 @@ function describeType(schema: JsonSchema): string {
   if (schema.const !== undefined) return `\`${schema.const}\``
   if (schema.enum !== undefined) return schema.enum.map((value) => `\`${value}\``).join(' or ')
   if (isSecret(schema)) return 'secret'
-  const forms = schema.anyOf ?? schema.oneOf
-  if (forms !== undefined) return [...new Set(forms.map(describeType))].join(' or ')
+  const variants = schema.anyOf ?? schema.oneOf
+  if (variants !== undefined) return [...new Set(variants.map(describeType))].join(' or ')
   const type = Array.isArray(schema.type) ? schema.type.find((name) => name !== 'null') : schema.type
   switch (type) {
     case 'string':
@@ -49,7 +49,7 @@ function describeType(schema: JsonSchema): string {
     case 'boolean':
       return '`true` or `false`'
     case 'array':
-      return `list of ${schema.items === undefined ? 'anything' : plural(describeType(schema.items))}`
+      return `list of ${schema.items === undefined ? 'anything' : pluralize(describeType(schema.items))}`
     default:
       return describeMap(schema)
   }
@@ -59,7 +59,7 @@ function describeMap(schema: JsonSchema): string {
   const keys = Object.keys(schema.properties ?? {})
   if (keys.length === 1) return `\`{ ${keys[0]}: ... }\``
   const values = schema.additionalProperties
-  return typeof values === 'object' && keys.length === 0 ? `map of ${plural(describeType(values))}` : 'map'
+  return typeof values === 'object' && keys.length === 0 ? `map of ${pluralize(describeType(values))}` : 'map'
 }
 
 export function isDuration({ type, pattern }: JsonSchema): boolean {
@@ -67,7 +67,7 @@ export function isDuration({ type, pattern }: JsonSchema): boolean {
 }
 
 export function isSecret(schema: JsonSchema): boolean {
-  const keys = schema.anyOf?.map((form) => Object.keys(form.properties ?? {}).join())
+  const keys = schema.anyOf?.map((variant) => Object.keys(variant.properties ?? {}).join())
   return keys !== undefined && keys.length === 2 && keys.includes('env') && keys.includes('file')
 }
 
@@ -78,6 +78,6 @@ function describeRange({ minimum, maximum }: JsonSchema): string {
   return low === undefined ? '' : `, from ${low}`
 }
 
-function plural(words: string): string {
-  return words === 'map' ? 'maps' : words
+function pluralize(typeName: string): string {
+  return typeName === 'map' ? 'maps' : typeName
 }

@@ -15,12 +15,12 @@ export const noChannelRisk: RiskRule = ({ mode, alerting }) => {
 }
 
 export const singleChannelRisk: RiskRule = ({ mode, alerting }) => {
-  const [only, ...others] = alerting.channels
-  if (mode !== 'act' || only === undefined || others.length > 0) return []
+  const [channel, ...others] = alerting.channels
+  if (mode !== 'act' || channel === undefined || others.length > 0) return []
   return [
     {
       code: 'one-channel',
-      sentence: `${only.name} is the only notification channel: if it fails, you will get no alerts.`,
+      sentence: `${channel.name} is the only notification channel: if it fails, you will get no alerts.`,
       remedy: 'Add a second channel that uses another service, and put both in a chain under `alerts.receivers`.',
     },
   ]
@@ -40,15 +40,16 @@ export const noHeartbeatRisk: RiskRule = ({ mode, alerting }) => {
 /** Warns about routes without receivers that match critical alerts. Such alerts are recorded but never sent. */
 export const droppedCriticalAlertsRisk: RiskRule = ({ alerting }): Risk[] => {
   const { routes } = alerting.alerts
-  const dropping = routes.flatMap(({ receivers, severities }, index) => {
-    const takesCritical = severities.length === 0 || severities.includes('critical') || severities.includes('emergency')
-    return receivers.length === 0 && takesCritical ? [`route ${index + 1}`] : []
+  const droppingRoutes = routes.flatMap(({ receivers, severities }, index) => {
+    const matchesCritical =
+      severities.length === 0 || severities.includes('critical') || severities.includes('emergency')
+    return receivers.length === 0 && matchesCritical ? [`route ${index + 1}`] : []
   })
-  if (dropping.length === 0) return []
+  if (droppingRoutes.length === 0) return []
   return [
     {
       code: 'critical-to-nobody',
-      sentence: `Alerts that match ${joinNames(dropping)} are not sent to anyone, even if they are critical.`,
+      sentence: `Alerts that match ${joinNames(droppingRoutes)} are not sent to anyone, even if they are critical.`,
       remedy: 'Add a receiver to the route, or limit the route with `severity: [info, warning]`.',
     },
   ]
@@ -58,13 +59,13 @@ export const droppedCriticalAlertsRisk: RiskRule = ({ alerting }): Risk[] => {
 export const unusedChannelRisk: RiskRule = ({ alerting }): Risk[] => {
   const { channels, alerts } = alerting
   if (alerts.receivers.length === 0) return []
-  const used = new Set(alerts.receivers.flatMap(({ chain }) => chain.flat()))
-  const unused = channels.filter(({ name }) => !used.has(name)).map(({ name }) => name)
-  if (unused.length === 0) return []
+  const usedChannels = new Set(alerts.receivers.flatMap(({ chain }) => chain.flat()))
+  const unusedChannels = channels.filter(({ name }) => !usedChannels.has(name)).map(({ name }) => name)
+  if (unusedChannels.length === 0) return []
   return [
     {
       code: 'channel-unused',
-      sentence: `No receiver sends alerts to ${joinNames(unused)}.`,
+      sentence: `No receiver sends alerts to ${joinNames(unusedChannels)}.`,
       remedy: 'Add each unused channel to a `chain` under `alerts.receivers`, or remove it.',
     },
   ]
@@ -73,16 +74,16 @@ export const unusedChannelRisk: RiskRule = ({ alerting }): Risk[] => {
 /**
  * Validates channel URLs, which the schema cannot do because they are secrets. Another rule reports missing secrets.
  */
-export const invalidChannelUrlRisk: RiskRule = ({ alerting }, { revealSecrets = false, troubleWithUrl }): Risk[] => {
-  if (!revealSecrets || troubleWithUrl === undefined) return []
+export const invalidChannelUrlRisk: RiskRule = ({ alerting }, { revealSecrets = false, findUrlProblem }): Risk[] => {
+  if (!revealSecrets || findUrlProblem === undefined) return []
   return alerting.channels.flatMap(({ name, type, settings }): Risk[] => {
     const url = type === URL_CHANNEL_TYPE ? (settings as { readonly url?: Secret }).url : undefined
-    const trouble = url === undefined || isSecretMissing(url) ? undefined : troubleWithUrl(url)
-    if (trouble === undefined) return []
+    const urlError = url === undefined || isSecretMissing(url) ? undefined : findUrlProblem(url)
+    if (urlError === undefined) return []
     return [
       {
         code: 'channel-url',
-        sentence: `The channel ${name} cannot be used: ${trouble}.`,
+        sentence: `The channel ${name} cannot be used: ${urlError}.`,
         remedy: 'Correct its URL; docs/configuration.md lists the formats.',
       },
     ]

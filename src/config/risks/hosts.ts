@@ -31,14 +31,14 @@ export const noPowerDeviceRisk: RiskRule = ({ hosts, mode }) => {
 }
 
 export const runsOnProtectedHostRisk: RiskRule = ({ hosts }, { ownAddresses = [], hostName }) => {
-  const short = hostName?.split('.')[0]?.toLowerCase()
+  const shortHostName = hostName?.split('.')[0]?.toLowerCase()
   return hosts.flatMap((host) => {
-    const own = isOwnAddress(host.address, ownAddresses)
-    const looksOwn = own || (short !== undefined && host.name.toLowerCase() === short)
-    if (host.levels.length === 0 || (!host.runsHere && !looksOwn)) return []
+    const hasOwnAddress = isOwnAddress(host.address, ownAddresses)
+    const mayBeThisMachine = hasOwnAddress || (shortHostName !== undefined && host.name.toLowerCase() === shortHostName)
+    if (host.levels.length === 0 || (!host.runsHere && !mayBeThisMachine)) return []
     const sentence = host.runsHere
       ? `The watchdog runs on ${host.name}, one of the hosts that it protects. That host will never be power-cycled, and if it fails, the others will be unprotected.`
-      : own
+      : hasOwnAddress
         ? `The address of ${host.name} (${host.address}) belongs to this machine, so the watchdog is running on a host that it protects. That host will never be power-cycled, and if it fails, the others will be unprotected.`
         : `This machine’s hostname (${hostName}) matches the host ${host.name}: the watchdog may be running on a host that it protects.`
     const remedy = host.runsHere
@@ -53,13 +53,13 @@ export const runsOnProtectedHostRisk: RiskRule = ({ hosts }, { ownAddresses = []
  * Proxmox API can identify that host.
  */
 export const unknownHypervisorRisk: RiskRule = ({ hosts, proxmox }, { guest }) => {
-  const cycled = hosts.filter(canBePowerCycled)
-  const isKnown = hosts.some((host) => host.runsHere) || proxmox.length > 0
-  if (guest === undefined || cycled.length === 0 || isKnown) return []
+  const cyclableHosts = hosts.filter(canBePowerCycled)
+  const canIdentifyHost = hosts.some((host) => host.runsHere) || proxmox.length > 0
+  if (guest === undefined || cyclableHosts.length === 0 || canIdentifyHost) return []
   return [
     {
       code: 'carrier-unknown',
-      sentence: `The watchdog runs in a ${guest}. If the ${guest} is on a host that the watchdog can power-cycle (${joinHostNames(cycled)}), it could cut its own power, and nothing would turn it back on.`,
+      sentence: `The watchdog runs in a ${guest}. If the ${guest} is on a host that the watchdog can power-cycle (${joinHostNames(cyclableHosts)}), it could cut its own power, and nothing would turn it back on.`,
       remedy:
         'Set `runsHere: true` for the host that runs the watchdog, or configure `proxmox` so that the host is detected automatically.',
     },
@@ -67,25 +67,25 @@ export const unknownHypervisorRisk: RiskRule = ({ hosts, proxmox }, { guest }) =
 }
 
 export const weakProbesRisk: RiskRule = ({ hosts }) => {
-  const cycled = hosts.filter(canBePowerCycled)
-  const kernelOnly = cycled.filter(({ channels }) => channels.every(({ proves }) => proves !== 'userland'))
-  const single = cycled.filter((host) => host.channels.length === 1 && !kernelOnly.includes(host))
+  const cyclableHosts = hosts.filter(canBePowerCycled)
+  const kernelOnlyHosts = cyclableHosts.filter(({ channels }) => channels.every(({ proves }) => proves !== 'userland'))
+  const singleProbeHosts = cyclableHosts.filter((host) => host.channels.length === 1 && !kernelOnlyHosts.includes(host))
   return [
-    ...(kernelOnly.length === 0
+    ...(kernelOnlyHosts.length === 0
       ? []
       : [
           {
             code: 'kernel-only' as const,
-            sentence: `The probes of ${joinHostNames(kernelOnly)} only check that the kernel is running: a host whose services have hung would look healthy.`,
+            sentence: `The probes of ${joinHostNames(kernelOnlyHosts)} only check that the kernel is running: a host whose services have hung would look healthy.`,
             remedy: 'Add a probe that tests a service, such as `https` (Proxmox, port 8006) or `tcp` with a banner.',
           },
         ]),
-    ...(single.length === 0
+    ...(singleProbeHosts.length === 0
       ? []
       : [
           {
             code: 'single-probe' as const,
-            sentence: `Only one probe checks ${joinHostNames(single)}: a single failed service would look like a dead host and trigger a power cycle.`,
+            sentence: `Only one probe checks ${joinHostNames(singleProbeHosts)}: a single failed service would look like a dead host and trigger a power cycle.`,
             remedy: 'Add a second probe of a different type, such as `icmp`.',
           },
         ]),
@@ -95,15 +95,15 @@ export const weakProbesRisk: RiskRule = ({ hosts }) => {
 export const sharedAddressRisk: RiskRule = ({ hosts }) => {
   const byAddress = new Map<string, HostConfiguration[]>()
   for (const host of hosts) byAddress.set(host.address, [...(byAddress.get(host.address) ?? []), host])
-  return [...byAddress].flatMap(([address, sharing]) => {
-    if (sharing.length < 2 || !sharing.some(canBePowerCycled)) return []
+  return [...byAddress].flatMap(([address, hostsAtAddress]) => {
+    if (hostsAtAddress.length < 2 || !hostsAtAddress.some(canBePowerCycled)) return []
     // Hosts may share an address if their ports differ, as with port forwarding.
-    const probes = sharing.flatMap((host) => host.channels.map(({ name }) => name))
+    const probes = hostsAtAddress.flatMap((host) => host.channels.map(({ name }) => name))
     if (new Set(probes).size === probes.length) return []
     return [
       {
         code: 'shared-address',
-        sentence: `${joinHostNames(sharing)} have the same address ${address}: a reply from one counts as a reply from the other.`,
+        sentence: `${joinHostNames(hostsAtAddress)} have the same address ${address}: a reply from one counts as a reply from the other.`,
         remedy: 'Give each host its own address.',
       },
     ]
@@ -116,16 +116,16 @@ export const similarNamesRisk: RiskRule = ({ hosts, powerDevices }) => [
   ...findCaseConflicts('power devices', powerDevices),
 ]
 
-function findCaseConflicts(what: string, named: readonly { readonly name: string }[]): Risk[] {
+function findCaseConflicts(entityLabel: string, entries: readonly { readonly name: string }[]): Risk[] {
   const seen = new Map<string, string>()
-  return named.flatMap(({ name }): Risk[] => {
+  return entries.flatMap(({ name }): Risk[] => {
     const first = seen.get(name.toLowerCase())
     seen.set(name.toLowerCase(), name)
     if (first === undefined) return []
     return [
       {
         code: 'names-alike',
-        sentence: `The ${what} ${first} and ${name} differ only in case and are easy to confuse.`,
+        sentence: `The ${entityLabel} ${first} and ${name} differ only in case and are easy to confuse.`,
         remedy: `If they are the same, remove one; otherwise rename one, for example with \`name: ${name}-2\`.`,
       },
     ]
@@ -135,13 +135,13 @@ function findCaseConflicts(what: string, named: readonly { readonly name: string
 /** Warns about typos such as `192.168.1.1O5` (with the letter O), which would be resolved as a host name. */
 export const mistypedAddressRisk: RiskRule = (configuration) =>
   hostsAndReferences(configuration).flatMap(({ name, address }): Risk[] => {
-    const meant = address.replaceAll(/o/gi, '0').replaceAll(/[il]/gi, '1')
-    if (isIP(address) !== 0 || isIP(meant) !== 4) return []
+    const correctedAddress = address.replaceAll(/o/gi, '0').replaceAll(/[il]/gi, '1')
+    if (isIP(address) !== 0 || isIP(correctedAddress) !== 4) return []
     return [
       {
         code: 'address-mistyped',
         sentence: `The address of ${name} (${address}) looks like an IP address with a letter in place of a digit, so it is treated as a host name.`,
-        remedy: `Write \`address: ${meant}\`.`,
+        remedy: `Write \`address: ${correctedAddress}\`.`,
       },
     ]
   })
@@ -184,9 +184,9 @@ export const referenceIsHostRisk: RiskRule = ({ references, hosts }) => {
  * Warns about hosts that can never be power-cycled, because the watchdog would have no other node or probe target with
  * which to confirm that they have failed.
  */
-export const unrecoverableHostRisk: RiskRule = (configuration, surroundings) => [
+export const unrecoverableHostRisk: RiskRule = (configuration, machine) => [
   ...soleEndpointRisks(configuration),
-  ...missingReferenceRisks(configuration, surroundings),
+  ...missingReferenceRisks(configuration, machine),
 ]
 
 /**
@@ -225,20 +225,20 @@ function isEndpointOf(
 function missingReferenceRisks(configuration: Configuration, { gateway }: MachineFacts): Risk[] {
   const { references, hosts } = configuration
   // If it is unknown whether this machine has a default gateway, assume that it does.
-  const isAlone =
+  const hasNoProbeTarget =
     references.length === 0 && !defaultGatewayProbe(configuration, gateway === 'none' ? undefined : (gateway ?? ''))
-  const lost = hosts.filter((host) => {
+  const unrecoverableHosts = hosts.filter((host) => {
     if (!canBePowerCycled(host)) return false
-    return references.length > 0 ? references.every(({ address }) => address === host.address) : isAlone
+    return references.length > 0 ? references.every(({ address }) => address === host.address) : hasNoProbeTarget
   })
-  if (lost.length === 0) return []
-  const isOneOfMany = references.length === 0 && hosts.length > 1
+  if (unrecoverableHosts.length === 0) return []
+  const affectsLastHostOnly = references.length === 0 && hosts.length > 1
   return [
     {
       code: 'never-recovered',
-      sentence: isOneOfMany
+      sentence: affectsLastHostOnly
         ? 'If the last running host fails, it will not be power-cycled, because no other target can rule out a fault in the watchdog’s own network.'
-        : `If ${joinNames(lost.map(({ name }) => name))} fails, it will never be power-cycled, because no other target can rule out a fault in the watchdog’s own network.`,
+        : `If ${joinNames(unrecoverableHosts.map(({ name }) => name))} fails, it will never be power-cycled, because no other target can rule out a fault in the watchdog’s own network.`,
       remedy: 'Add another target that always responds, such as the gateway, under `references`.',
     },
   ]

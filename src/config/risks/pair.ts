@@ -8,13 +8,15 @@ const LOOPBACK = /^https?:\/\/(?:localhost|127(?:\.\d+){3}|\[::1\])(?:[:/]|$)/
  */
 export const unprotectedEtcdRisk: RiskRule = ({ pair }) => {
   if (pair === undefined) return []
-  const isKnown = pair.login !== undefined || pair.tls?.certificateFile !== undefined
-  const open = pair.endpoints.find((url) => !LOOPBACK.test(url) && !(isKnown && url.startsWith('https:')))
-  if (open === undefined) return []
+  const hasCredentials = pair.login !== undefined || pair.tls?.certificateFile !== undefined
+  const unprotectedUrl = pair.endpoints.find(
+    (url) => !LOOPBACK.test(url) && !(hasCredentials && url.startsWith('https:')),
+  )
+  if (unprotectedUrl === undefined) return []
   return [
     {
       code: 'etcd-open',
-      sentence: `etcd at ${open} is used without ${isKnown ? 'encryption' : 'a login or a client certificate'}: anyone who can write to it can make the watchdog switch outlets.`,
+      sentence: `etcd at ${unprotectedUrl} is used without ${hasCredentials ? 'encryption' : 'a login or a client certificate'}: anyone who can write to it can make the watchdog switch outlets.`,
       remedy: 'Use https with `pair.tls` or `pair.login`, as described in docs/pair.md.',
     },
   ]

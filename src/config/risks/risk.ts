@@ -67,23 +67,25 @@ export type MachineFacts = {
   /** Reports whether a file is known not to exist. */
   readonly isMissing?: (file: string) => boolean
   /** Reports whether the service user may read a file. Returns undefined if there is no such user. */
-  readonly serviceMayRead?: (file: string) => boolean | undefined
+  readonly canServiceUserRead?: (file: string) => boolean | undefined
   /** Describes the part of the service's environment file that systemd ignores, if any. */
-  readonly environmentTrouble?: () => { readonly file: string; readonly words: string } | undefined
+  readonly findEnvironmentFileProblem?: () => { readonly file: string; readonly words: string } | undefined
   /** Enables the checks that read the values of secrets, including their files. */
   readonly revealSecrets?: boolean
   /** Returns the error in a channel URL, if any. It is only called if `revealSecrets` is set. */
-  readonly troubleWithUrl?: (url: Revealable) => string | undefined
+  readonly findUrlProblem?: (url: Revealable) => string | undefined
   /** Returns the settings encoded in a channel URL, or undefined if the URL is invalid. */
-  readonly settingsOfUrl?: (url: Revealable) => unknown
+  readonly parseUrlSettings?: (url: Revealable) => unknown
 }
 
-export type RiskRule = (configuration: Configuration, surroundings: MachineFacts) => readonly Risk[]
+export type RiskRule = (configuration: Configuration, machine: MachineFacts) => readonly Risk[]
 
 /** Joins names as `a, b and c`, and truncates a long list. */
 export function joinNames(names: readonly string[]): string {
-  const shown = names.length > 6 ? [...names.slice(0, 5), `${names.length - 5} more`] : names
-  return shown.length < 2 ? (shown[0] ?? '') : `${shown.slice(0, -1).join(', ')} and ${shown.at(-1)}`
+  const visibleNames = names.length > 6 ? [...names.slice(0, 5), `${names.length - 5} more`] : names
+  return visibleNames.length < 2
+    ? (visibleNames[0] ?? '')
+    : `${visibleNames.slice(0, -1).join(', ')} and ${visibleNames.at(-1)}`
 }
 
 /** Returns every configured component that has its own settings, with the name to use in messages. */
@@ -112,8 +114,8 @@ export function configuredComponents({
     ...proxmox.map(({ cluster, auth, ...settings }) => {
       // Rename the credentials to `token` or `login`, because messages must use the same key names as the configuration
       // file.
-      const given = auth.kind === 'token' ? { token: auth } : { login: auth }
-      return { name: `the Proxmox cluster ${cluster}`, settings: { ...settings, ...given } }
+      const credentials = auth.kind === 'token' ? { token: auth } : { login: auth }
+      return { name: `the Proxmox cluster ${cluster}`, settings: { ...settings, ...credentials } }
     }),
     ...(ups?.units ?? []).map(({ name, ...settings }) => ({ name: `the UPS ${name}`, settings })),
   ]

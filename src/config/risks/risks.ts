@@ -21,17 +21,17 @@ import {
   weakProbesRisk,
 } from './hosts.ts'
 import { etcdShutdownRisk, unprotectedEtcdRisk } from './pair.ts'
-import { exposedApiRisk, plaintextSecretRisk } from './plain.ts'
+import { exposedApiRisk, plaintextSecretRisk } from './plaintext.ts'
 import type { MachineFacts, Risk, RiskRule } from './risk.ts'
-import { ignoredEnvironmentRisk, missingFileRisk, unreadableFileRisk, unwritableStateRisk } from './service.ts'
-import { dailyLimitTooLowRisk, shortBootGraceRisk, shortDetectionRisk, shortPowerOffTimeRisk } from './timing.ts'
 import {
   malformedSecretRisk,
   missingSecretRisk,
   unverifiedTlsRisk,
   worldReadableSecretRisk,
   worldWritableConfigRisk,
-} from './trust.ts'
+} from './security.ts'
+import { ignoredEnvironmentRisk, missingFileRisk, unreadableFileRisk, unwritableStateRisk } from './service.ts'
+import { dailyLimitTooLowRisk, shortBootGraceRisk, shortDetectionRisk, shortPowerOffTimeRisk } from './timing.ts'
 import { noShutdownMethodRisk, noStartMethodRisk, upsWithoutHostsRisk } from './ups.ts'
 
 const RULES: readonly RiskRule[] = [
@@ -75,6 +75,6 @@ const RULES: readonly RiskRule[] = [
 ]
 
 /** Returns the risks of a valid configuration, with the most serious kinds first. */
-export function risks(configuration: Configuration, surroundings: MachineFacts = {}): Risk[] {
-  return RULES.flatMap((rule) => rule(configuration, surroundings))
+export function findConfigurationRisks(configuration: Configuration, machine: MachineFacts = {}): Risk[] {
+  return RULES.flatMap((rule) => rule(configuration, machine))
 }

@@ -9,7 +9,9 @@ const environmentTrouble = () => ({ file: '/etc/e', words: 'all of it, since it 
 it('lines that systemd ignores in the environment file are reported only for the configuration of the service', () => {
   const reported = (file: string) => {
     const loaded = loadConfiguration({ file, text: 'mode: dry-run\n', env: {} }, TEST_REGISTRIES)
-    return loaded.ok ? ignoredEnvironmentRisk(loaded.configuration, { environmentTrouble }) : []
+    return loaded.ok
+      ? ignoredEnvironmentRisk(loaded.configuration, { findEnvironmentFileProblem: environmentTrouble })
+      : []
   }
   expect(reported(SERVICE_CONFIG_FILE)).toMatchObject([{ sentence: expect.stringContaining('ignores all of it') }])
   expect(reported('/srv/c.yaml')).toEqual([])
@@ -32,7 +34,9 @@ function configurationWithFiles() {
 }
 
 it('every named file that the service cannot read is reported, and an SSH key must belong to the service', () => {
-  const found = unreadableFileRisk(configurationWithFiles(), { serviceMayRead: (file) => file === SERVICE_CONFIG_FILE })
+  const found = unreadableFileRisk(configurationWithFiles(), {
+    canServiceUserRead: (file) => file === SERVICE_CONFIG_FILE,
+  })
   expect(found.map(({ remedy }) => remedy)).toEqual([
     'sudo chgrp proxmox-watchdog /etc/w/token && sudo chmod g+r /etc/w/token',
     'sudo chown proxmox-watchdog /etc/w/key && sudo chmod 600 /etc/w/key',

@@ -1,7 +1,7 @@
 import { dirname, resolve, sep } from 'node:path'
 import type { Configuration } from '../configuration.ts'
 import { DEFAULT_STATE_DIRECTORY, SERVICE_CONFIG_FILE } from '../locate.ts'
-import { secretsOf } from '../secret.ts'
+import { collectSecrets } from '../secret.ts'
 import type { Risk, RiskRule } from './risk.ts'
 
 /** The systemd unit hides these directories from the service (ProtectHome, PrivateTmp). */
@@ -14,8 +14,8 @@ const isWithin = (path: string, folder: string) => path === folder || path.start
  * to.
  */
 export const unwritableStateRisk: RiskRule = ({ file, stateDirectory }) => {
-  const isBeside = file !== undefined && isWithin(stateDirectory, resolve(dirname(file)))
-  if (!isBeside && !HIDDEN_DIRECTORIES.some((folder) => isWithin(stateDirectory, folder))) return []
+  const isInConfigDirectory = file !== undefined && isWithin(stateDirectory, resolve(dirname(file)))
+  if (!isInConfigDirectory && !HIDDEN_DIRECTORIES.some((folder) => isWithin(stateDirectory, folder))) return []
   return [
     {
       code: 'state-out-of-reach',
@@ -29,27 +29,27 @@ export const unwritableStateRisk: RiskRule = ({ file, stateDirectory }) => {
  * Warns about files that the service cannot read. The problem is easy to miss, because root and the file's owner can
  * read them.
  */
-export const unreadableFileRisk: RiskRule = (configuration, { serviceMayRead }) => {
+export const unreadableFileRisk: RiskRule = (configuration, { canServiceUserRead }) => {
   const { file } = configuration
-  if (file === undefined || resolve(file) !== SERVICE_CONFIG_FILE || serviceMayRead === undefined) return []
-  const secrets = secretsOf(configuration).flatMap(({ secret }) =>
+  if (file === undefined || resolve(file) !== SERVICE_CONFIG_FILE || canServiceUserRead === undefined) return []
+  const secrets = collectSecrets(configuration).flatMap(({ secret }) =>
     'file' in secret.source ? [secret.source.file] : [],
   )
-  return [...new Set([file, ...secrets, ...otherFiles(configuration)])].flatMap((each): Risk[] => {
-    const isHidden = HIDDEN_DIRECTORIES.some((folder) => isWithin(resolve(each), folder))
-    if (!isHidden && serviceMayRead(each) !== false) return []
+  return [...new Set([file, ...secrets, ...listNonSecretFiles(configuration)])].flatMap((path): Risk[] => {
+    const isHidden = HIDDEN_DIRECTORIES.some((folder) => isWithin(resolve(path), folder))
+    if (!isHidden && canServiceUserRead(path) !== false) return []
     // ssh refuses a private key that its group can read, so the service has to own the key.
-    const grant = sshKeys(configuration).includes(each)
-      ? `sudo chown proxmox-watchdog ${each} && sudo chmod 600 ${each}`
-      : `sudo chgrp proxmox-watchdog ${each} && sudo chmod g+r ${each}`
-    const remedy = isHidden ? `Move it to ${dirname(SERVICE_CONFIG_FILE)}.` : grant
-    return [{ code: 'file-out-of-reach', sentence: `The service cannot read ${each}.`, remedy }]
+    const grantCommand = listSshKeyFiles(configuration).includes(path)
+      ? `sudo chown proxmox-watchdog ${path} && sudo chmod 600 ${path}`
+      : `sudo chgrp proxmox-watchdog ${path} && sudo chmod g+r ${path}`
+    const remedy = isHidden ? `Move it to ${dirname(SERVICE_CONFIG_FILE)}.` : grantCommand
+    return [{ code: 'file-out-of-reach', sentence: `The service cannot read ${path}.`, remedy }]
   })
 }
 
 /** Warns about keys, certificates and folders that do not exist. Another rule reports missing secrets. */
 export const missingFileRisk: RiskRule = (configuration, { isMissing }) =>
-  [...new Set(otherFiles(configuration))]
+  [...new Set(listNonSecretFiles(configuration))]
     .filter((file) => isMissing?.(file))
     .map((file) => ({
       code: 'file-missing',
@@ -57,23 +57,24 @@ export const missingFileRisk: RiskRule = (configuration, { isMissing }) =>
       remedy: 'Create it, or correct the path.',
     }))
 
-const sshKeys = ({ proxmox }: Configuration) => proxmox.flatMap(({ ssh }) => ssh?.keyFile ?? [])
+const listSshKeyFiles = ({ proxmox }: Configuration) => proxmox.flatMap(({ ssh }) => ssh?.keyFile ?? [])
 
 /** Returns the files that the configuration names, except for secrets. */
-function otherFiles(configuration: Configuration): string[] {
+function listNonSecretFiles(configuration: Configuration): string[] {
   const { http, pair, images } = configuration
   const certificates = [http.tls, pair?.tls].flatMap((tls) => Object.values(tls ?? {}))
-  return [...sshKeys(configuration), ...certificates, ...(images?.paths ?? [])]
+  return [...listSshKeyFiles(configuration), ...certificates, ...(images?.paths ?? [])]
 }
 
 /** Warns about lines in the environment file that `config check` accepts but systemd ignores. */
-export const ignoredEnvironmentRisk: RiskRule = ({ file }, { environmentTrouble }) => {
-  const trouble = file !== undefined && resolve(file) === SERVICE_CONFIG_FILE ? environmentTrouble?.() : undefined
-  if (trouble === undefined) return []
+export const ignoredEnvironmentRisk: RiskRule = ({ file }, { findEnvironmentFileProblem }) => {
+  const problem =
+    file !== undefined && resolve(file) === SERVICE_CONFIG_FILE ? findEnvironmentFileProblem?.() : undefined
+  if (problem === undefined) return []
   return [
     {
       code: 'environment-passed-over',
-      sentence: `The service is missing variables from ${trouble.file}: systemd ignores ${trouble.words}.`,
+      sentence: `The service is missing variables from ${problem.file}: systemd ignores ${problem.words}.`,
       remedy: 'Save the file as UTF-8 without a byte order mark.',
     },
   ]

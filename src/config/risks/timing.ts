@@ -1,4 +1,4 @@
-import { durationText } from '../../core/phrase.ts'
+import { formatDurationText } from '../../core/format.ts'
 import { joinNames, type RiskRule } from './risk.ts'
 
 /** A network switch that restarts or reconverges makes its hosts unreachable for about this long. */
@@ -14,20 +14,20 @@ export const shortDetectionRisk: RiskRule = ({ rounds }) => {
   return [
     {
       code: 'quick-to-cut',
-      sentence: `A host is considered dead after ${durationText(noReplyMs)} with no reply, but a network switch can take longer than that to restart.`,
-      remedy: `Raise \`rounds.interval\` or \`rounds.failureThreshold\` so that their product is at least ${durationText(SWITCH_RESTART_MS)}, preferably ${durationText(3 * SWITCH_RESTART_MS)}.`,
+      sentence: `A host is considered dead after ${formatDurationText(noReplyMs)} with no reply, but a network switch can take longer than that to restart.`,
+      remedy: `Raise \`rounds.interval\` or \`rounds.failureThreshold\` so that their product is at least ${formatDurationText(SWITCH_RESTART_MS)}, preferably ${formatDurationText(3 * SWITCH_RESTART_MS)}.`,
     },
   ]
 }
 
 export const shortBootGraceRisk: RiskRule = ({ hosts }) => {
-  const short = hosts.filter(({ levels, bootGraceMs }) => levels.length > 0 && bootGraceMs < MIN_BOOT_GRACE_MS)
-  if (short.length === 0) return []
-  const shortestMs = Math.min(...short.map(({ bootGraceMs }) => bootGraceMs))
+  const affectedHosts = hosts.filter(({ levels, bootGraceMs }) => levels.length > 0 && bootGraceMs < MIN_BOOT_GRACE_MS)
+  if (affectedHosts.length === 0) return []
+  const shortestMs = Math.min(...affectedHosts.map(({ bootGraceMs }) => bootGraceMs))
   return [
     {
       code: 'boot-grace-short',
-      sentence: `${joinNames(short.map(({ name }) => name))} may be power-cycled again ${durationText(shortestMs)} after being turned on, possibly while still booting.`,
+      sentence: `${joinNames(affectedHosts.map(({ name }) => name))} may be power-cycled again ${formatDurationText(shortestMs)} after being turned on, possibly while still booting.`,
       remedy:
         'Raise `recovery.bootGrace` above the longest boot time that you have seen, including file system checks.',
     },
@@ -35,12 +35,12 @@ export const shortBootGraceRisk: RiskRule = ({ hosts }) => {
 }
 
 export const shortPowerOffTimeRisk: RiskRule = ({ hosts }) => {
-  const short = hosts.filter(({ levels, offHoldMs }) => levels.length > 0 && offHoldMs < POWER_SUPPLY_DRAIN_MS)
-  if (short.length === 0) return []
+  const affectedHosts = hosts.filter(({ levels, offHoldMs }) => levels.length > 0 && offHoldMs < POWER_SUPPLY_DRAIN_MS)
+  if (affectedHosts.length === 0) return []
   return [
     {
       code: 'off-hold-short',
-      sentence: `Power to ${joinNames(short.map(({ name }) => name))} stays off for less than ${durationText(POWER_SUPPLY_DRAIN_MS)}, which may be too short to drain a power supply.`,
+      sentence: `Power to ${joinNames(affectedHosts.map(({ name }) => name))} stays off for less than ${formatDurationText(POWER_SUPPLY_DRAIN_MS)}, which may be too short to drain a power supply.`,
       remedy: 'Set `recovery.offHold` to `10s` or more.',
     },
   ]

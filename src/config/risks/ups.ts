@@ -1,4 +1,4 @@
-import { restartMethodsOf } from '../../core/ups/risks.ts'
+import { computeRestartMethods } from '../../core/ups/risks.ts'
 import { toPolicy } from '../policy.ts'
 import { joinNames, type RiskRule } from './risk.ts'
 
@@ -19,12 +19,13 @@ export const upsWithoutHostsRisk: RiskRule = ({ ups, hosts }) => {
 }
 
 export const noShutdownMethodRisk: RiskRule = ({ ups }) => {
-  const stuck = ups?.policy.hosts.filter(({ shutdownBy }) => shutdownBy.length === 0).map(({ host }) => host) ?? []
-  if (stuck.length === 0) return []
+  const affectedHosts =
+    ups?.policy.hosts.filter(({ shutdownBy }) => shutdownBy.length === 0).map(({ host }) => host) ?? []
+  if (affectedHosts.length === 0) return []
   return [
     {
       code: 'no-way-down',
-      sentence: `${joinNames(stuck)} cannot be shut down in a power failure and will run until the battery is empty.`,
+      sentence: `${joinNames(affectedHosts)} cannot be shut down in a power failure and will run until the battery is empty.`,
       remedy:
         'Configure the cluster’s API under `proxmox`, and add `ssh` as a fallback in case the cluster loses quorum.',
     },
@@ -41,9 +42,9 @@ export const noStartMethodRisk: RiskRule = (configuration, { ownAddresses }) => 
   const clusters = configuration.proxmox.map(({ cluster }) => ({
     nodes: hosts.filter((host) => host.cluster === cluster).map(({ name }) => ({ node: name, host: name })),
   }))
-  return [...restartMethodsOf(ups, hosts, clusters).values()].flatMap((comeback) => {
-    if (comeback.by !== 'nothing') return []
-    const { sentence, remedy } = comeback
+  return [...computeRestartMethods(ups, hosts, clusters).values()].flatMap((restartMethod) => {
+    if (restartMethod.by !== 'nothing') return []
+    const { sentence, remedy } = restartMethod
     return [{ code: 'no-way-back' as const, sentence: `After a power failure ${sentence}`, remedy }]
   })
 }

@@ -81,7 +81,7 @@ const inhibitionSchema = section({
     ),
 })
 
-const quietHours = section({
+const quietHoursSchema = section({
   fromMinute: timeOfDay().describe('When quiet hours begin, such as `"22:00"`.'),
   toMinute: timeOfDay().describe('When quiet hours end. All deferred alerts are then sent as one digest.'),
   timeZone: timeZone().optional().describe('Time zone of the quiet hours. Default: this machine’s time zone.'),
@@ -89,7 +89,7 @@ const quietHours = section({
   .optional()
   .describe('Hours during which only critical alerts are sent.')
 
-export const alerts = section({
+export const alertsSchema = section({
   sender: z
     .string()
     .min(1)
@@ -129,7 +129,7 @@ export const alerts = section({
   expireAfterMs: duration(MINUTE_MS, MAX_TIMER_MS)
     .prefault('3d')
     .describe('How long to keep retrying an undelivered message. After that, it is listed by `alerts dead`.'),
-  quietHours,
+  quietHours: quietHoursSchema,
   runbookUrl: z
     .url({ protocol: /^https?$/, error: 'expected an http:// or https:// URL' })
     .optional()

@@ -40,12 +40,12 @@ export function channelSchema(channels: Registries['channels']) {
     const type = z.literal(declaration.type).describe('The notification service or protocol to use.')
     return declaration.schema.safeExtend({ ...commonKeys(), type })
   })
-  const byUrl = z.strictObject({
+  const urlChannelSchema = z.strictObject({
     ...commonKeys(),
     type: z.literal(URL_CHANNEL_TYPE).describe('The URL scheme selects the integration.'),
     url: secret('token').describe(
       'The whole channel as one URL, such as `discord://TOKEN@ID`, `ntfy://HOST/TOPIC`, `telegram://TOKEN@telegram?chats=ID`, `gotify://HOST/TOKEN`, `pushover://shoutrrr:TOKEN@USER`, `slack://hook:A-B-C@webhook`, `smtp://USER:PASSWORD@HOST/?from=A&to=B`. The URL contains credentials, so it is treated as a secret.',
     ),
   })
-  return z.discriminatedUnion('type', [byUrl, ...variants] as never)
+  return z.discriminatedUnion('type', [urlChannelSchema, ...variants] as never)
 }

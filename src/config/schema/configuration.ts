@@ -1,35 +1,43 @@
 import { z } from 'zod'
 import type { Registries } from '../registry.ts'
-import { alerts } from './alerts.ts'
+import { alertsSchema } from './alerts.ts'
 import { channelSchema } from './channels.ts'
 import { deadmanSchema, heartbeatSchema } from './heartbeats.ts'
-import { hooks, relay } from './hooks.ts'
-import { host, referenceSchema } from './hosts.ts'
-import { http } from './http.ts'
-import { images } from './images.ts'
-import { nodes } from './nodes.ts'
-import { pair } from './pair.ts'
-import { pbs } from './pbs.ts'
+import { hooksSchema, relaySchema } from './hooks.ts'
+import { hostSchema, referenceSchema } from './hosts.ts'
+import { httpSchema } from './http.ts'
+import { imagesSchema } from './images.ts'
+import { nodesSchema } from './nodes.ts'
+import { pairSchema } from './pair.ts'
+import { pbsSchema } from './pbs.ts'
 import { powerDeviceSchema } from './power-devices.ts'
-import { guests, netconsole, proxmox } from './proxmox.ts'
+import { guestsSchema, netconsoleSchema, proxmoxSchema } from './proxmox.ts'
 import { section } from './section.ts'
-import { deviceCheckIntervalSchema, history, log, mode, recovery, rounds, stateDirectory } from './sections.ts'
-import { thresholds } from './thresholds.ts'
-import { updates } from './updates.ts'
-import { ups } from './ups.ts'
+import {
+  deviceCheckIntervalSchema,
+  historySectionSchema,
+  logSchema,
+  modeSchema,
+  recoverySchema,
+  roundsSchema,
+  stateDirectorySchema,
+} from './sections.ts'
+import { thresholdsSchema } from './thresholds.ts'
+import { updatesSchema } from './updates.ts'
+import { upsSchema } from './ups.ts'
 
 const MAX_ENTRIES = 20_000
 
 /** Returns the schema of the whole file, including the settings of the registered probes and drivers. */
 export function configurationSchema(registries: Registries) {
   return section({
-    mode,
-    stateDirectory,
-    http,
-    log,
-    history,
-    rounds,
-    recovery,
+    mode: modeSchema,
+    stateDirectory: stateDirectorySchema,
+    http: httpSchema,
+    log: logSchema,
+    history: historySectionSchema,
+    rounds: roundsSchema,
+    recovery: recoverySchema,
     deviceCheckMs: deviceCheckIntervalSchema,
     references: z
       .array(referenceSchema(registries.probes))
@@ -43,23 +51,23 @@ export function configurationSchema(registries: Registries) {
       .max(MAX_ENTRIES)
       .prefault([])
       .describe('Power strips, PDUs, BMCs and other devices that switch power.'),
-    proxmox,
-    pbs,
-    guests,
-    thresholds,
-    nodes,
-    netconsole,
-    ups,
-    updates,
+    proxmox: proxmoxSchema,
+    pbs: pbsSchema,
+    guests: guestsSchema,
+    thresholds: thresholdsSchema,
+    nodes: nodesSchema,
+    netconsole: netconsoleSchema,
+    ups: upsSchema,
+    updates: updatesSchema,
     channels: z
       .array(channelSchema(registries.channels))
       .max(MAX_ENTRIES)
       .prefault([])
       .describe('Notification channels, such as chat, push messages, e-mail or your own program.'),
-    alerts,
-    hooks,
-    relay,
-    pair,
+    alerts: alertsSchema,
+    hooks: hooksSchema,
+    relay: relaySchema,
+    pair: pairSchema,
     heartbeats: z
       .array(heartbeatSchema(registries.heartbeats))
       .max(MAX_ENTRIES)
@@ -68,8 +76,8 @@ export function configurationSchema(registries: Registries) {
         'External services that receive a regular heartbeat and alert you when it stops. Heartbeats are sent only while the watchdog is healthy.',
       ),
     deadman: deadmanSchema(registries.probes),
-    images,
-    hosts: z.array(host(registries.probes)).max(MAX_ENTRIES).prefault([]).describe('The hosts to monitor.'),
+    images: imagesSchema,
+    hosts: z.array(hostSchema(registries.probes)).max(MAX_ENTRIES).prefault([]).describe('The hosts to monitor.'),
   }).describe('proxmox-watchdog configuration')
 }
 

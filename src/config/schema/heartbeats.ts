@@ -2,7 +2,7 @@ import { z } from 'zod'
 import type { Registries } from '../registry.ts'
 import { duration, entryName, networkAddress, secret } from '../values.ts'
 import { matcherSchema } from './alerts.ts'
-import { probeList } from './probes.ts'
+import { probeListSchema } from './probes.ts'
 import { section } from './section.ts'
 
 const DAY_MS = 86_400_000
@@ -62,7 +62,7 @@ export function deadmanSchema(probes: Registries['probes']) {
         section({
           name: entryName().describe('The name used for this address in messages.'),
           address: networkAddress().describe('A public address of the monitored site.'),
-          probes: probeList(probes, ['https']).describe('The probes to run against this address.'),
+          probes: probeListSchema(probes, ['https']).describe('The probes to run against this address.'),
         }),
       )
       .max(MAX_ENTRIES)

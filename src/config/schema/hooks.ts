@@ -6,7 +6,7 @@ import { section } from './section.ts'
 const MEBIBYTE = 1024 * 1024
 
 /** The webhooks that receive alerts from other systems. */
-export const hooks = section({
+export const hooksSchema = section({
   token: secret('token').optional().describe('Bearer token that callers must send (`Authorization: Bearer ...`).'),
   username: z.string().min(1).optional().describe('Username for callers that support only basic authentication.'),
   password: secret().optional().describe('The password for `username`.'),
@@ -17,17 +17,17 @@ export const hooks = section({
     .default(4 * MEBIBYTE)
     .describe('Maximum size of a request body.'),
 })
-  .refine((given) => given.token !== undefined || given.password !== undefined, {
+  .refine((settings) => settings.token !== undefined || settings.password !== undefined, {
     error: 'set a token, or a username and password, so that callers can authenticate',
   })
-  .refine((given) => (given.username === undefined) === (given.password === undefined), {
+  .refine((settings) => (settings.username === undefined) === (settings.password === undefined), {
     path: ['username'],
     error: 'a username and a password must be set together',
   })
   .optional()
   .describe('Accepts alerts on the HTTP port: /hooks/alertmanager, /hooks/proxmox, /hooks/generic. See docs/hooks.md.')
 
-export const relay = section({
+export const relaySchema = section({
   token: secret('token').describe('The secret shared by the two watchdog instances that relay alerts.'),
   peer: z
     .url({ protocol: /^https?$/ })

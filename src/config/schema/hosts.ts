@@ -1,12 +1,12 @@
 import { z } from 'zod'
-import { NO_NODE } from '../../core/state/policy.ts'
+import { NOT_A_NODE } from '../../core/state/policy.ts'
 import type { ConfigFinding } from '../checks/finding.ts'
 import type { Registries } from '../registry.ts'
 import { entryName, macAddress, networkAddress, port } from '../values.ts'
 import { outletIdSchema } from './power-devices.ts'
-import { probeList } from './probes.ts'
+import { probeListSchema } from './probes.ts'
 import { section } from './section.ts'
-import { bootGraceSchema, onWedged, powerOffTimeSchema } from './sections.ts'
+import { bootGraceSchema, powerOffTimeSchema, wedgedActionSchema } from './sections.ts'
 
 export const DEFAULT_HOST_PROBES = ['icmp', 'https'] as const
 export const DEFAULT_REFERENCE_PROBES = ['icmp'] as const
@@ -25,7 +25,7 @@ const outletListSchema = () =>
     .max(MAX_POWER_SUPPLIES)
     .prefault([])
 
-export function host(probes: Registries['probes']) {
+export function hostSchema(probes: Registries['probes']) {
   return section({
     name: entryName().describe('Name of the host, used in messages, metrics and commands.'),
     address: networkAddress().describe('Hostname or IP address to probe. An IP address keeps working if DNS fails.'),
@@ -39,7 +39,7 @@ export function host(probes: Registries['probes']) {
       .describe(
         'The host’s node name in Proxmox, or `none` if the host is not a Proxmox node. Needed only if the node cannot be identified by the host’s name or address.',
       ),
-    probes: probeList(probes, DEFAULT_HOST_PROBES).describe(
+    probes: probeListSchema(probes, DEFAULT_HOST_PROBES).describe(
       'The probes to run against the host, each specified by name or as a map of settings. Any reply counts as a sign of life.',
     ),
     power: outletListSchema().describe(
@@ -68,17 +68,17 @@ export function host(probes: Registries['probes']) {
       ),
     offHoldMs: powerOffTimeSchema().optional().describe('Overrides `recovery.offHold` for this host.'),
     bootGraceMs: bootGraceSchema().optional().describe('Overrides `recovery.bootGrace` for this host.'),
-    onWedged: onWedged.optional().describe('Overrides `recovery.onWedged` for this host.'),
+    onWedged: wedgedActionSchema.optional().describe('Overrides `recovery.onWedged` for this host.'),
   })
 }
 
 /** Reports an error if two hosts in the same cluster are mapped to the same Proxmox node. */
-export function sharedNodeFindings(
+export function findDuplicateNodes(
   hosts: readonly { name: string; cluster: string; node?: string }[],
 ): ConfigFinding[] {
   const owners = new Map<string, string>()
   return hosts.flatMap(({ name, cluster, node }, index) => {
-    if (node === undefined || node === NO_NODE) return []
+    if (node === undefined || node === NOT_A_NODE) return []
     const key = `${cluster}/${node.toLowerCase()}`
     const owner = owners.get(key)
     if (owner !== undefined) {
@@ -98,6 +98,6 @@ export function referenceSchema(probes: Registries['probes']) {
   return section({
     name: entryName().describe('Name of the reference target, such as `gateway`.'),
     address: networkAddress().describe('Hostname or IP address to probe.'),
-    probes: probeList(probes, DEFAULT_REFERENCE_PROBES).describe('The probes to run against this address.'),
+    probes: probeListSchema(probes, DEFAULT_REFERENCE_PROBES).describe('The probes to run against this address.'),
   })
 }

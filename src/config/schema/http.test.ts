@@ -1,7 +1,7 @@
 import { expect, it } from 'vitest'
 import { loadConfiguration } from '../load.ts'
 import { formatProblems } from '../problem.ts'
-import { exposedApiRisk } from '../risks/plain.ts'
+import { exposedApiRisk } from '../risks/plaintext.ts'
 import { TEST_REGISTRIES } from '../testing/registries.ts'
 
 const load = (http: string) =>

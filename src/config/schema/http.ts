@@ -9,7 +9,7 @@ const headerNameSchema = z.string().regex(/^[\w-]+$/, 'expected an HTTP header n
 const isPlainUrl = (url: string) => /^https?:\/\/[^\s?#@/][^\s?#@]*$/i.test(url) && URL.canParse(url)
 const HTTPS_OR_LOOPBACK = /^https:|^http:\/\/(?:localhost|127(?:\.\d+){3}|\[::1\])(?:[:/]|$)/i
 
-const roles = {
+const roleFields = {
   operators: stringListSchema
     .default([])
     .describe('Groups whose members may view the status and perform actions. `"*"` matches every authenticated user.'),
@@ -17,26 +17,26 @@ const roles = {
     .default([])
     .describe('Groups whose members have read-only access. `"*"` matches every authenticated user.'),
 }
-const hasRole = (given: Record<keyof typeof roles, readonly string[]>) =>
-  given.operators.length + given.viewers.length > 0
+const hasRole = (settings: Record<keyof typeof roleFields, readonly string[]>) =>
+  settings.operators.length + settings.viewers.length > 0
 const ROLE_EXPECTED = 'add a group to `operators` or `viewers`; otherwise no user can log in'
 
-const tls = section({
+const tlsFilesSchema = section({
   certificateFile: nonEmptyString.describe('PEM file with the certificate, followed by its chain.'),
   keyFile: nonEmptyString.describe('PEM file with the unencrypted private key.'),
 })
 
-const proxy = section({
+const proxySchema = section({
   secret: secret('token').describe(
     'The secret that the proxy sends as `X-Proxy-Secret`. The user and group headers are ignored in requests that lack this secret.',
   ),
   userHeader: headerNameSchema.default('Remote-User').describe('The header that contains the username.'),
   groupsHeader: headerNameSchema.default('Remote-Groups').describe('The header that contains the user’s groups.'),
   groupsSeparator: nonEmptyString.default(',').describe('The separator between groups in `groupsHeader`.'),
-  ...roles,
+  ...roleFields,
 }).refine(hasRole, ROLE_EXPECTED)
 
-const openId = section({
+const openIdSchema = section({
   issuer: z
     .string()
     .refine((url) => isPlainUrl(url) && HTTPS_OR_LOOPBACK.test(url), 'expected an https:// URL')
@@ -52,10 +52,10 @@ const openId = section({
   groupsClaim: nonEmptyString
     .default('groups')
     .describe('The claim in the ID token or the user info that lists the user’s groups.'),
-  ...roles,
+  ...roleFields,
 }).refine(hasRole, ROLE_EXPECTED)
 
-export const http = section({
+export const httpSchema = section({
   listen: networkAddress().default('0.0.0.0').describe('Address to listen on.'),
   port: port().default(8000).describe('TCP port for the web page, /metrics, /healthz, /readyz and /api/v1.'),
   url: z
@@ -75,15 +75,15 @@ export const http = section({
     .describe(
       'Controls read access without a login. With `local`, anyone can use the read-only API, /metrics and /pve. The web page needs a login unless it is opened on this machine and `url` is unset or a loopback address. With `everybody`, anyone can also view the web page. With `login`, all of these need a login or a token.',
     ),
-  tls: tls
+  tls: tlsFilesSchema
     .optional()
     .describe(
       'Serves HTTPS instead of HTTP on the port. The certificate and key are reloaded when they change. Relative paths are resolved from the configuration file’s directory.',
     ),
-  proxy: proxy.optional().describe('Trusts users who were authenticated by a reverse proxy.'),
-  openId: openId.optional().describe('Enables login through OpenID Connect. Requires `http.url`.'),
+  proxy: proxySchema.optional().describe('Trusts users who were authenticated by a reverse proxy.'),
+  openId: openIdSchema.optional().describe('Enables login through OpenID Connect. Requires `http.url`.'),
 })
-  .refine((given) => given.openId === undefined || given.url !== undefined, {
+  .refine((settings) => settings.openId === undefined || settings.url !== undefined, {
     path: ['openId'],
     error: 'http.url is also required, because the provider redirects users back to it',
   })

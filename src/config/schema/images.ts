@@ -36,7 +36,7 @@ const registrySchema = section({
   ...credentialFields,
 }).refine(isCompleteLogin, INCOMPLETE_LOGIN)
 
-export const images = section({
+export const imagesSchema = section({
   paths: z.array(z.string().min(1)).prefault([]).describe('Directories and files to search for image references.'),
   repositories: z
     .array(repositorySchema)

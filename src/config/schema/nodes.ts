@@ -16,14 +16,14 @@ const MAX_BOOT_GATE_TARGETS = 32
 const isPlainUrl = (text: string) => /^https?:\/\/[!-?A-~]+$/.test(text) && URL.canParse(text)
 
 function isHostAndPort(text: string): boolean {
-  const [, bracketed, plain, port] = /^(?:\[(.+)\]|([^:]+)):([1-9]\d{0,4})$/.exec(text) ?? []
-  return isNetworkAddress(bracketed ?? plain ?? '') && Number(port) <= 65_535
+  const [, bracketed, unbracketed, port] = /^(?:\[(.+)\]|([^:]+)):([1-9]\d{0,4})$/.exec(text) ?? []
+  return isNetworkAddress(bracketed ?? unbracketed ?? '') && Number(port) <= 65_535
 }
 
 const targetListSchema = (target: z.ZodString, description: string) =>
   z.array(target).max(MAX_BOOT_GATE_TARGETS).prefault([]).describe(description)
 
-const bootGate = section({
+const bootGateSchema = section({
   storages: targetListSchema(entryName(), 'Proxmox storages that must be active.'),
   urls: targetListSchema(
     z.string().refine(isPlainUrl, 'expected an http:// or https:// URL without spaces or credentials'),
@@ -54,7 +54,7 @@ const bootGate = section({
     .describe('Nodes that start their guests without waiting, such as the one that runs the NAS as a guest.'),
 })
 
-const networkRescue = section({
+const networkRescueSchema = section({
   enabled: z
     .boolean()
     .default(true)
@@ -71,9 +71,10 @@ const networkRescue = section({
     .describe('How long to wait for an unreachable node to repair its network before it is power-cycled.'),
 })
 
-const ipAddress = () => z.string().refine((text) => isIP(text) !== 0 && !text.includes('%'), 'expected an IP address')
+const ipAddressSchema = () =>
+  z.string().refine((text) => isIP(text) !== 0 && !text.includes('%'), 'expected an IP address')
 
-const networkCards = section({
+const networkCardsSchema = section({
   reset: z
     .boolean()
     .default(false)
@@ -82,7 +83,7 @@ const networkCards = section({
     ),
   maxResets: z.int().min(1).max(20).default(3).describe('Maximum number of resets per port in 24 hours.'),
   peers: z
-    .array(ipAddress())
+    .array(ipAddressSchema())
     .max(16)
     .prefault([])
     .describe(
@@ -94,17 +95,17 @@ const networkCards = section({
     .describe('Ports or drivers, such as `eno1` or `e1000e`, for which TSO, GSO and GRO offloading is kept disabled.'),
 })
 
-export const nodes = section({
+export const nodesSchema = section({
   hosts: z
     .array(entryName())
     .min(1, 'expected at least one host')
     .optional()
     .describe('The hosts on which the node package is installed. By default, every host of a cluster under `proxmox`.'),
-  bootGate: bootGate.prefault({}).describe('What must be ready before a node starts its guests at boot.'),
-  networkRescue: networkRescue
+  bootGate: bootGateSchema.prefault({}).describe('What must be ready before a node starts its guests at boot.'),
+  networkRescue: networkRescueSchema
     .prefault({})
     .describe('Restores the IP address of a network bridge that has lost its address.'),
-  networkCards: networkCards
+  networkCards: networkCardsSchema
     .prefault({})
     .describe('Prevents network cards such as the e1000e from hanging, and resets them if they do.'),
   pinInterfaces: z.boolean().default(false).describe('Pin the current network interface names to their MAC addresses.'),
@@ -114,7 +115,7 @@ export const nodes = section({
     .describe(
       'Set up netconsole and pstore on the nodes to capture kernel crash messages, and receive the netconsole messages on this machine.',
     ),
-  watchdogAddress: ipAddress()
+  watchdogAddress: ipAddressSchema()
     .optional()
     .describe(
       'The address to which the nodes send netconsole messages. Default: `netconsole.listen`, falling back to the SSH connection’s source address.',

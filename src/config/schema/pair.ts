@@ -11,7 +11,7 @@ const etcdEndpointSchema = z
     'expected a URL such as https://192.168.1.11:2379, without credentials or a path',
   )
 
-const tls = section({
+const etcdTlsSchema = section({
   caFile: nonEmptyString.optional().describe('PEM file with the CA that signed etcd’s certificates.'),
   certificateFile: nonEmptyString.optional().describe('PEM file with the client certificate, if etcd requires one.'),
   keyFile: nonEmptyString.optional().describe('PEM file with the unencrypted private key.'),
@@ -20,12 +20,12 @@ const tls = section({
   '`certificateFile` and `keyFile` must be set together',
 )
 
-const login = section({
+const etcdLoginSchema = section({
   username: nonEmptyString.describe('An etcd user that has `readwrite` permission on the key prefix.'),
   password: secret().describe('The etcd user’s password.'),
 })
 
-export const pair = section({
+export const pairSchema = section({
   endpoints: z.array(etcdEndpointSchema).min(1).max(9).describe('The client URLs of the etcd members, tried in order.'),
   prefix: z
     .string()
@@ -37,10 +37,10 @@ export const pair = section({
     .boolean()
     .default(false)
     .describe('If true, this instance only reports its probe results and never becomes the leader.'),
-  tls: tls
+  tls: etcdTlsSchema
     .optional()
     .describe('Certificates for https endpoints. Relative paths are resolved from the configuration file’s directory.'),
-  login: login.optional().describe('Credentials, if etcd has authentication enabled.'),
+  login: etcdLoginSchema.optional().describe('Credentials, if etcd has authentication enabled.'),
   leaseMs: duration(2_000, 300_000)
     .prefault('15s')
     .describe(

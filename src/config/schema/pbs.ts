@@ -5,7 +5,7 @@ import { section } from './section.ts'
 
 const MAX_SERVERS = 16
 
-const server = section({
+const backupServerSchema = section({
   name: entryName().default('pbs').describe('Name of the server in alerts and metrics.'),
   url: z
     .url({ protocol: /^https$/, error: 'expected a URL such as https://192.168.1.30:8007' })
@@ -34,8 +34,8 @@ const server = section({
   timeoutMs: duration(500, 120_000).prefault('30s').describe('Timeout for each request.'),
 })
 
-export const pbs = z
-  .array(server)
+export const pbsSchema = z
+  .array(backupServerSchema)
   .max(MAX_SERVERS)
   .superRefine((servers, context) => {
     for (const [index, { name }] of servers.entries()) {

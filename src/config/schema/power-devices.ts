@@ -1,6 +1,6 @@
 import { z } from 'zod'
 import type { Registries } from '../registry.ts'
-import { entryName, isUsableKey, RESERVED_NAME_MESSAGE } from '../values.ts'
+import { entryName, isSafeObjectKey, RESERVED_NAME_MESSAGE } from '../values.ts'
 import { section } from './section.ts'
 
 export const DEFAULT_MAX_WATTS = 150
@@ -14,7 +14,7 @@ export const outletIdSchema = () =>
       z
         .string()
         .regex(/^(?!\s)[^\p{Cc}]{1,128}(?<!\s)$/u, 'expected an outlet name without leading or trailing spaces')
-        .refine(isUsableKey, RESERVED_NAME_MESSAGE),
+        .refine(isSafeObjectKey, RESERVED_NAME_MESSAGE),
     ])
     .transform(String)
 

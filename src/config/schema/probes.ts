@@ -1,5 +1,5 @@
 import { z } from 'zod'
-import { defaultIssueMessage } from '../problems/sentences.ts'
+import { defaultIssueMessage } from '../problems/issue-messages.ts'
 import type { Registries } from '../registry.ts'
 
 export type ProbeEntry = string | Readonly<Record<string, Record<string, unknown>>>
@@ -7,24 +7,24 @@ export type ProbeEntry = string | Readonly<Record<string, Record<string, unknown
 const MAX_PROBES = 16
 
 /** Returns the schema of one probe, which is either the name of a kind or a map from that name to its settings. */
-function probeEntry(probes: Registries['probes']): z.ZodType<ProbeEntry> {
+function probeEntrySchema(probes: Registries['probes']): z.ZodType<ProbeEntry> {
   const kinds = Object.keys(probes)
-  const byName = z.enum(kinds).superRefine((kind, context) => {
+  const nameOnlySchema = z.enum(kinds).superRefine((kind, context) => {
     // A probe that is given only by name uses the default settings, so this form is an error for a probe that has
     // required settings.
     const parsed = (probes[kind] as Registries['probes'][string]).schema.safeParse({}, { error: defaultIssueMessage })
     const issue = parsed.error?.issues[0]
     if (issue === undefined) return
-    const needed = `\`${issue.path.join('.')}\`: ${issue.message}`
+    const issueText = `\`${issue.path.join('.')}\`: ${issue.message}`
     context.addIssue({
       code: 'custom',
-      message: `a \`${kind}\` probe requires settings, written as { ${kind}: { ... } }; ${needed}`,
+      message: `a \`${kind}\` probe requires settings, written as { ${kind}: { ... } }; ${issueText}`,
     })
   })
   const shape = Object.fromEntries(
     kinds.map((kind) => [kind, (probes[kind] as Registries['probes'][string]).schema.optional()]),
   )
-  const withSettings = z
+  const withSettingsSchema = z
     .strictObject(shape)
     .refine((entry) => Object.keys(entry).length === 1, {
       error: 'each list entry must contain exactly one probe kind',
@@ -32,13 +32,13 @@ function probeEntry(probes: Registries['probes']): z.ZodType<ProbeEntry> {
       when: ({ issues }) => issues.length === 0,
     })
     .meta({ minProperties: 1, maxProperties: 1 })
-  return z.union([byName, withSettings]) as unknown as z.ZodType<ProbeEntry>
+  return z.union([nameOnlySchema, withSettingsSchema]) as unknown as z.ZodType<ProbeEntry>
 }
 
 /** Returns the schema of the probes of a host or reference. `fallback` is the default list. */
-export function probeList(probes: Registries['probes'], fallback: readonly string[]) {
+export function probeListSchema(probes: Registries['probes'], fallback: readonly string[]) {
   return z
-    .array(probeEntry(probes))
+    .array(probeEntrySchema(probes))
     .min(1, 'expected at least one probe')
     .max(MAX_PROBES)
     .prefault(fallback.filter((kind) => Object.hasOwn(probes, kind)))

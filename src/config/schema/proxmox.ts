@@ -22,7 +22,7 @@ const endpointSchema = section({
   tls: tlsSchema().optional(),
 })
 
-const ssh = section({
+const sshSchema = section({
   user: z
     .string()
     .regex(/^[a-z_][a-z0-9_-]{0,31}$/, 'expected a username')
@@ -74,19 +74,19 @@ const clusterSchema = section({
     .describe(
       'Keep a local copy of each node’s most recent journal entries, so that they survive a node crash. Requires Sys.Syslog.',
     ),
-  ssh,
-}).refine((given) => (given.token === undefined) !== (given.login === undefined), {
+  ssh: sshSchema,
+}).refine((settings) => (settings.token === undefined) !== (settings.login === undefined), {
   error: 'expected either `token` or `login`',
   path: ['token'],
 })
 
-export const proxmox = z
+export const proxmoxSchema = z
   .array(clusterSchema)
   .max(MAX_ENTRIES)
   .prefault([])
   .describe('Proxmox clusters to monitor through their API, including membership, guests, storage and backups.')
 
-export const guests = section({
+export const guestsSchema = section({
   startMissed: z
     .boolean()
     .default(false)
@@ -137,7 +137,7 @@ export const guests = section({
   .prefault({})
   .describe('Automatic actions on the guests of the Proxmox clusters.')
 
-export const netconsole = section({
+export const netconsoleSchema = section({
   listen: networkAddress().default('0.0.0.0').describe('Address to listen on.'),
   port: port().default(6666).describe('UDP port.'),
 })

@@ -15,11 +15,11 @@ export function section<Shape extends Record<string, z.ZodType>>(
   keys: { readonly [Field in keyof NoInfer<Shape>]?: string } = {},
 ) {
   const names = Object.keys(shape).map((field) => ({ field, key: keys[field] ?? field.replace(UNIT_SUFFIX, '') }))
-  const written = Object.fromEntries(names.map(({ field, key }) => [key, shape[field] as z.ZodType]))
-  if (Object.keys(written).length < names.length) throw new TypeError('two fields in a section have the same key')
+  const shapeByKey = Object.fromEntries(names.map(({ field, key }) => [key, shape[field] as z.ZodType]))
+  if (Object.keys(shapeByKey).length < names.length) throw new TypeError('two fields in a section have the same key')
   // Use zod's `overwrite` rather than `transform`. With `transform`, one invalid value would prevent the `refine`
   // checks from reporting errors in the other values.
-  const schema: z.ZodType = z.strictObject(written).overwrite((values) => {
+  const schema: z.ZodType = z.strictObject(shapeByKey).overwrite((values) => {
     const fields: Record<string, unknown> = {}
     for (const { field, key } of names) if (values[key] !== undefined) fields[field] = values[key]
     return fields

@@ -9,12 +9,12 @@ const DAY_MS = 24 * HOUR_MS
 /** Node's timers can run for at most 24.8 days, so settings that become timers must stay below that. */
 const MAX_TIMER_MS = 20 * DAY_MS
 
-export const mode = z
+export const modeSchema = z
   .enum(['dry-run', 'act'])
   .default('dry-run')
   .describe('`dry-run` only reports the power cycles that would have happened. `act` carries them out.')
 
-export const stateDirectory = z
+export const stateDirectorySchema = z
   .string()
   .min(1)
   .default(DEFAULT_STATE_DIRECTORY)
@@ -22,19 +22,19 @@ export const stateDirectory = z
     'The directory for the state, the control socket and the records of outlets that are off. It must survive a reboot. Relative paths are resolved from the configuration file’s directory. Default: systemd’s STATE_DIRECTORY.',
   )
 
-export const log = section({
+export const logSchema = section({
   level: z.enum(['debug', 'info', 'warn', 'error']).default('info').describe('The minimum level of log messages.'),
 })
   .prefault({})
   .describe('Settings for the log, which is written to standard output.')
 
-export const history = section({
+export const historySectionSchema = section({
   keepMs: duration(HOUR_MS).prefault('90d').describe('How long events are kept.'),
 })
   .prefault({})
   .describe('Settings for the stored event history.')
 
-export const rounds = section({
+export const roundsSchema = section({
   intervalMs: duration(100, HOUR_MS)
     .prefault('30s')
     .describe(
@@ -50,12 +50,12 @@ export const rounds = section({
   .prefault({})
   .describe('Settings for probing. All hosts and reference targets are probed in parallel, once per interval.')
 
-export const onWedged = z.enum(['alert', 'cycle'])
+export const wedgedActionSchema = z.enum(['alert', 'cycle'])
 
 export const powerOffTimeSchema = () => duration(100, DAY_MS)
 export const bootGraceSchema = () => duration(0, DAY_MS)
 
-export const recovery = section({
+export const recoverySchema = section({
   offHoldMs: powerOffTimeSchema()
     .prefault('10m')
     .describe('How long a host stays off in a power cycle, counted from when its outlets are confirmed off.'),
@@ -91,7 +91,7 @@ export const recovery = section({
     .describe(
       'Minimum time between the end of one power cycle and the start of the next, even if they are for different hosts.',
     ),
-  onWedged: onWedged
+  onWedged: wedgedActionSchema
     .default('alert')
     .describe('What to do if a host’s kernel responds but its services do not: `alert` only, or `cycle`.'),
   heldAlertAfterMs: duration(0, MAX_TIMER_MS)

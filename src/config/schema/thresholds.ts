@@ -1,10 +1,10 @@
 import { z } from 'zod'
-import { ALL_CHECKS, declaredBy } from '../../core/checks/catalog.ts'
+import { ALL_CHECKS, collectDeclarations } from '../../core/checks/catalog.ts'
 import type { Threshold } from '../../core/checks/frame/thresholds.ts'
 import { duration, entryName, formatDuration } from '../values.ts'
 
 const MAX_OVERRIDES = 1_000
-const THRESHOLDS = declaredBy(ALL_CHECKS, (check) => check.thresholds)
+const THRESHOLDS = collectDeclarations(ALL_CHECKS, (check) => check.thresholds)
 const SELECTORS = ['node', 'storage', 'guest'] as const
 
 function valueSchema({ unit }: Threshold): z.ZodType<number> {
@@ -13,15 +13,15 @@ function valueSchema({ unit }: Threshold): z.ZodType<number> {
   return unit === 'percent' ? z.number(error).min(0, error).max(100, error) : z.number(error).min(0, error)
 }
 
-function selectorNames(per: Threshold['per']): string {
+function formatSelectorNames(per: Threshold['scope']): string {
   return ['cluster', ...per].join(', ').replace(/, (\w+)$/, ' or $1')
 }
 
-function shapeOf(schemaOf: (threshold: Threshold) => z.ZodType<number | undefined>) {
-  return Object.fromEntries(THRESHOLDS.map((threshold) => [threshold.key, schemaOf(threshold)]))
+function buildThresholdShape(toSchema: (threshold: Threshold) => z.ZodType<number | undefined>) {
+  return Object.fromEntries(THRESHOLDS.map((threshold) => [threshold.key, toSchema(threshold)]))
 }
 
-const override = z
+const overrideSchema = z
   .strictObject({
     cluster: entryName().optional().describe('Applies only to this cluster or Backup Server.'),
     node: entryName().optional().describe('Applies only to the Proxmox node with this name.'),
@@ -31,36 +31,37 @@ const override = z
       .min(100)
       .optional()
       .describe('Applies only to the guest with this VMID.'),
-    ...shapeOf((each) =>
-      valueSchema(each)
+    ...buildThresholdShape((threshold) =>
+      valueSchema(threshold)
         .optional()
-        .describe(`Can be overridden per ${selectorNames(each.per)}.`),
+        .describe(`Can be overridden per ${formatSelectorNames(threshold.scope)}.`),
     ),
   })
-  .superRefine((given: Readonly<Record<string, unknown>>, context) => {
+  .superRefine((entry: Readonly<Record<string, unknown>>, context) => {
     const report = (message: string, ...path: string[]) => context.addIssue({ code: 'custom', message, path })
-    const changed = THRESHOLDS.filter(({ key }) => given[key] !== undefined)
-    const selectors = SELECTORS.filter((key) => given[key] !== undefined)
-    if (changed.length === 0) report('an override must set at least one threshold, such as `storageFull: 95`')
-    if (selectors.length === 0 && given.cluster === undefined) {
+    const overriddenThresholds = THRESHOLDS.filter(({ key }) => entry[key] !== undefined)
+    const selectors = SELECTORS.filter((key) => entry[key] !== undefined)
+    if (overriddenThresholds.length === 0)
+      report('an override must set at least one threshold, such as `storageFull: 95`')
+    if (selectors.length === 0 && entry.cluster === undefined) {
       report('an override must specify a `cluster`, `node`, `storage` or `guest`')
     }
-    for (const { key, per } of changed) {
-      const wrong = selectors.find((selector) => !per.includes(selector))
-      if (wrong !== undefined)
-        report(`\`${key}\` cannot be overridden per ${wrong}, only per ${selectorNames(per)}`, key)
+    for (const { key, scope } of overriddenThresholds) {
+      const invalidSelector = selectors.find((selector) => !scope.includes(selector))
+      if (invalidSelector !== undefined)
+        report(`\`${key}\` cannot be overridden per ${invalidSelector}, only per ${formatSelectorNames(scope)}`, key)
     }
   })
 
-export const thresholds = z
+export const thresholdsSchema = z
   .strictObject({
-    ...shapeOf((each) =>
-      valueSchema(each)
-        .prefault(each.unit === 'duration' ? formatDuration(each.default) : each.default)
-        .describe(each.describe),
+    ...buildThresholdShape((threshold) =>
+      valueSchema(threshold)
+        .prefault(threshold.unit === 'duration' ? formatDuration(threshold.default) : threshold.default)
+        .describe(threshold.describe),
     ),
     overrides: z
-      .array(override)
+      .array(overrideSchema)
       .max(MAX_OVERRIDES)
       .prefault([])
       .describe('Threshold overrides for a specific cluster, node, storage or guest. The most specific entry wins.'),

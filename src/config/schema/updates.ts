@@ -17,9 +17,9 @@ const updateWindowSchema = z
   .transform((text) => parseWindow(text) as UpdateWindow)
 
 const nameListSchema = () => z.array(z.string().min(1)).max(MAX_ENTRIES)
-const deadlineSchema = (usual: string) => duration(MINUTE_MS, DAY_MS).prefault(usual)
+const deadlineSchema = (defaultValue: string) => duration(MINUTE_MS, DAY_MS).prefault(defaultValue)
 
-export const updates = section({
+export const updatesSchema = section({
   hosts: nameListSchema()
     .min(1, 'expected at least one host')
     .optional()

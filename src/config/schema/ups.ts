@@ -94,14 +94,14 @@ export const stageSchema = section(
       .describe('The hosts to shut down in this stage. The guests of each host are shut down first.'),
   },
   { shedTags: 'shed' },
-).refine((given) => (given.afterMs ?? given.chargeBelowPercent ?? given.runtimeBelowMs) !== undefined, {
+).refine((settings) => (settings.afterMs ?? settings.chargeBelowPercent ?? settings.runtimeBelowMs) !== undefined, {
   error: 'a shutdown stage requires a start condition: after, chargeBelow or runtimeBelow',
   path: ['after'],
 })
 
 const stageListSchema = () => z.array(stageSchema).max(16).optional()
 
-export const ups = section(
+export const upsSchema = section(
   {
     units: z
       .array(upsUnitSchema)
@@ -167,7 +167,7 @@ export const ups = section(
   },
   { stableMs: 'stableFor' },
 )
-  .refine((given) => given.stages === undefined || given.phases === undefined, {
+  .refine((settings) => settings.stages === undefined || settings.phases === undefined, {
     error: '`phases` (the former name of `stages`) and `stages` are both set; keep only `stages`',
     path: ['phases'],
   })

@@ -1,9 +1,9 @@
 import { LineCounter } from 'yaml'
 import { formatPath, type Path } from '../path.ts'
 import type { Problem } from '../problem.ts'
+import { yamlErrorMessage } from './error-messages.ts'
 import { MAX_SYNTAX_ERRORS, parseYaml, type YamlError } from './parse.ts'
-import { type ScalarConverter, toPlainData } from './plain.ts'
-import { yamlErrorMessage } from './sentences.ts'
+import { type ScalarConverter, toPlainData } from './plain-data.ts'
 
 const MEBIBYTE = 1024 * 1024
 /**
@@ -30,39 +30,39 @@ export type SourceDocument = {
 export type DocumentResult = { readonly document?: SourceDocument; readonly problems: readonly Problem[] }
 
 /** Parses a YAML text and never throws. A value used through an alias has the position of the anchor's definition. */
-export function readDocument(text: string, file: string, scalar?: ScalarConverter): DocumentResult {
-  const whole = (message: string): DocumentResult => ({ problems: [{ file, path: '', message }] })
+export function readDocument(text: string, file: string, convertScalar?: ScalarConverter): DocumentResult {
+  const fileError = (message: string): DocumentResult => ({ problems: [{ file, path: '', message }] })
   const bytes = Buffer.byteLength(text)
-  if (bytes > MAX_FILE_BYTES) return whole(tooLargeMessage(bytes))
-  const lines = new LineCounter()
-  const at = (offset: number) => {
-    const { line, col } = lines.linePos(offset)
+  if (bytes > MAX_FILE_BYTES) return fileError(tooLargeMessage(bytes))
+  const lineCounter = new LineCounter()
+  const toPosition = (offset: number) => {
+    const { line, col } = lineCounter.linePos(offset)
     return { line: Math.max(line, 1), column: Math.max(col, 1) }
   }
-  const { document: parsed, slips, beyond } = parseYaml(text, lines)
-  const problems = syntaxProblems(slips, text).map(({ offset, message }): Problem => {
-    return { file, ...(offset === undefined ? {} : at(offset)), path: '', message }
+  const { document: parsed, syntaxErrors, exceededLimit } = parseYaml(text, lineCounter)
+  const problems = toSyntaxProblems(syntaxErrors, text).map(({ offset, message }): Problem => {
+    return { file, ...(offset === undefined ? {} : toPosition(offset)), path: '', message }
   })
-  if (beyond !== undefined && problems.length === 0) {
-    return { problems: [{ file, ...at(beyond.offset), path: '', message: beyond.message }] }
+  if (exceededLimit !== undefined && problems.length === 0) {
+    return { problems: [{ file, ...toPosition(exceededLimit.offset), path: '', message: exceededLimit.message }] }
   }
-  if (parsed === undefined || slips.some(({ code }) => code !== 'DUPLICATE_KEY')) return { problems }
+  if (parsed === undefined || syntaxErrors.some(({ code }) => code !== 'DUPLICATE_KEY')) return { problems }
   if (parsed.contents === null) {
-    return problems.length > 0 ? { problems } : whole('the file is empty; it must contain at least `hosts:`')
+    return problems.length > 0 ? { problems } : fileError('the file is empty; it must contain at least `hosts:`')
   }
-  const plain = toPlainData(parsed, scalar)
-  for (const trouble of plain.troubles.slice(0, MAX_PROBLEMS)) {
-    problems.push({ file, ...at(trouble.offset), path: formatPath(trouble.path), message: trouble.message })
+  const converted = toPlainData(parsed, convertScalar)
+  for (const error of converted.troubles.slice(0, MAX_PROBLEMS)) {
+    problems.push({ file, ...toPosition(error.offset), path: formatPath(error.path), message: error.message })
   }
-  if (plain.troubles.length > MAX_PROBLEMS) {
-    problems.push({ file, path: '', message: moreErrorsMessage(plain.troubles.length - MAX_PROBLEMS) })
+  if (converted.troubles.length > MAX_PROBLEMS) {
+    problems.push({ file, path: '', message: moreErrorsMessage(converted.troubles.length - MAX_PROBLEMS) })
   }
-  if (plain.troubles.length > 0) return { problems }
-  const position = (path: Path, where: 'key' | 'value' = 'value') => {
-    const offset = plain.offset(path, where)
-    return offset === undefined ? undefined : at(offset)
+  if (converted.troubles.length > 0) return { problems }
+  const position = (path: Path, part: 'key' | 'value' = 'value') => {
+    const offset = converted.offset(path, part)
+    return offset === undefined ? undefined : toPosition(offset)
   }
-  return { document: { file, data: plain.data, position }, problems }
+  return { document: { file, data: converted.data, position }, problems }
 }
 
 /** Returns the error message for a file that exceeds the size limit. It includes the size if that is known. */
@@ -74,9 +74,9 @@ export function tooLargeMessage(bytes?: number): string {
 type SyntaxProblem = { readonly offset?: number; readonly message: string }
 
 /** Reports one syntax error per line, because a single mistake often makes the parser fail several times. */
-function syntaxProblems(slips: readonly YamlError[], text: string): SyntaxProblem[] {
+function toSyntaxProblems(errors: readonly YamlError[], text: string): SyntaxProblem[] {
   const problems = new Map<string, SyntaxProblem>()
-  for (const { code, offset } of slips.toSorted((a, b) => a.offset - b.offset)) {
+  for (const { code, offset } of errors.toSorted((a, b) => a.offset - b.offset)) {
     const line = text.lastIndexOf('\n', offset - 1)
     const key = code === 'DUPLICATE_KEY' ? `key ${offset}` : `line ${line}`
     if (!problems.has(key)) problems.set(key, { offset, message: yamlErrorMessage(code, text, offset) })
@@ -85,10 +85,10 @@ function syntaxProblems(slips: readonly YamlError[], text: string): SyntaxProble
   if (all.length <= MAX_PROBLEMS) return all
   return [
     ...all.slice(0, MAX_PROBLEMS),
-    { message: moreErrorsMessage(all.length - MAX_PROBLEMS, slips.length >= MAX_SYNTAX_ERRORS) },
+    { message: moreErrorsMessage(all.length - MAX_PROBLEMS, errors.length >= MAX_SYNTAX_ERRORS) },
   ]
 }
 
-function moreErrorsMessage(count: number, isCutShort = false): string {
-  return `and ${isCutShort ? 'at least ' : ''}${count} more ${count === 1 ? 'error' : 'errors'} like these`
+function moreErrorsMessage(count: number, isTruncated = false): string {
+  return `and ${isTruncated ? 'at least ' : ''}${count} more ${count === 1 ? 'error' : 'errors'} like these`
 }

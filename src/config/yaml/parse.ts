@@ -1,5 +1,5 @@
 import { Composer, type CST, type Document, isMap, isScalar, isSeq, Lexer, type LineCounter, Parser } from 'yaml'
-import { MAX_VALUES, TOO_DEEP_MESSAGE, TOO_MANY_VALUES_MESSAGE } from './plain.ts'
+import { MAX_VALUES, TOO_DEEP_MESSAGE, TOO_MANY_VALUES_MESSAGE } from './plain-data.ts'
 
 /**
  * The maximum nesting depth while parsing. A real configuration needs about ten levels, but a typo can add one level
@@ -17,9 +17,9 @@ export type YamlError = { readonly code: string; readonly offset: number }
  */
 export type ParsedYaml = {
   readonly document?: Document.Parsed
-  readonly slips: readonly YamlError[]
+  readonly syntaxErrors: readonly YamlError[]
   /** The position at which parsing stopped because the text exceeded a depth or size limit. */
-  readonly beyond?: LimitExceeded
+  readonly exceededLimit?: LimitExceeded
 }
 
 type LimitExceeded = { readonly offset: number; readonly message: string }
@@ -31,34 +31,35 @@ type ErrorReporter = (source: ErrorPosition, code: string) => void
  * Parses the first YAML document in linear time and memory. The library's own entry point is avoided because it
  * recurses until the stack overflows, and compares each key of a map with all earlier keys.
  */
-export function parseYaml(text: string, lines: LineCounter): ParsedYaml {
-  const slips: YamlError[] = []
-  const note: ErrorReporter = (source, code) => {
-    if (slips.length >= MAX_SYNTAX_ERRORS) throw new TooManyErrors()
-    slips.push({ code, offset: offsetOf(source) })
+export function parseYaml(text: string, lineCounter: LineCounter): ParsedYaml {
+  const syntaxErrors: YamlError[] = []
+  const reportError: ErrorReporter = (source, code) => {
+    if (syntaxErrors.length >= MAX_SYNTAX_ERRORS) throw new TooManyErrors()
+    syntaxErrors.push({ code, offset: getErrorOffset(source) })
   }
   const composer = new Composer({ prettyErrors: false, schema: 'core', version: '1.2', uniqueKeys: false })
   // Replace the default error handler. It keeps a stack trace for every error, which can use 1000 times as much memory
   // as the text itself.
-  Object.assign(composer, { onError: note })
-  const tokens = new LimitedTokenizer(text, lines, note)
+  Object.assign(composer, { onError: reportError })
+  const tokens = new LimitedTokenizer(text, lineCounter, reportError)
   try {
     let document: Document.Parsed | undefined
     for (const found of composer.compose(tokens.read(), true, text.length)) {
       if (document !== undefined) {
-        note(found.range, 'MULTIPLE_DOCS')
+        reportError(found.range, 'MULTIPLE_DOCS')
         break
       }
       document = found
     }
-    const { exceededLimit: beyond } = tokens
+    const { exceededLimit } = tokens
     // Errors at or after the point where parsing stopped are only a consequence of stopping.
-    if (beyond !== undefined) return { slips: slips.filter(({ offset }) => offset < beyond.offset), beyond }
-    if (document === undefined) return { slips }
-    reportDuplicateKeys(document.contents, note)
-    return { document, slips }
+    if (exceededLimit !== undefined)
+      return { syntaxErrors: syntaxErrors.filter(({ offset }) => offset < exceededLimit.offset), exceededLimit }
+    if (document === undefined) return { syntaxErrors }
+    reportDuplicateKeys(document.contents, reportError)
+    return { document, syntaxErrors }
   } catch (error) {
-    if (error instanceof TooManyErrors) return { slips }
+    if (error instanceof TooManyErrors) return { syntaxErrors }
     throw error
   }
 }
@@ -74,23 +75,23 @@ class LimitedTokenizer {
   readonly #reportError: ErrorReporter
   exceededLimit: LimitExceeded | undefined
 
-  constructor(text: string, lines: LineCounter, note: ErrorReporter) {
+  constructor(text: string, lineCounter: LineCounter, reportError: ErrorReporter) {
     this.#text = text
-    this.#lineCounter = lines
-    this.#reportError = note
+    this.#lineCounter = lineCounter
+    this.#reportError = reportError
   }
 
   *read(): Generator<CST.Token> {
     const parser = new Parser(this.#lineCounter.addNewLine)
     this.#lineCounter.addNewLine(0)
-    let scalars = 0
+    let scalarCount = 0
     for (const lexeme of new Lexer().lex(this.#text)) {
       yield* this.#filterErrorTokens(parser.next(lexeme))
-      if (lexeme === SCALAR_MARKER) scalars++
+      if (lexeme === SCALAR_MARKER) scalarCount++
       const message =
         parser.stack.length > MAX_PARSER_DEPTH
           ? TOO_DEEP_MESSAGE
-          : scalars > MAX_VALUES
+          : scalarCount > MAX_VALUES
             ? TOO_MANY_VALUES_MESSAGE
             : undefined
       if (message === undefined) continue
@@ -109,20 +110,20 @@ class LimitedTokenizer {
 }
 
 /** Reports duplicate keys. It compares keys by value as the library does, but uses a set to stay linear. */
-function reportDuplicateKeys(node: unknown, note: ErrorReporter): void {
-  if (isSeq(node)) for (const item of node.items) reportDuplicateKeys(item, note)
+function reportDuplicateKeys(node: unknown, reportError: ErrorReporter): void {
+  if (isSeq(node)) for (const item of node.items) reportDuplicateKeys(item, reportError)
   if (!isMap(node)) return
   const seen = new Set<unknown>()
   for (const { key, value } of node.items) {
     if (isScalar(key)) {
-      if (seen.has(key.value)) note(key.range ?? 0, 'DUPLICATE_KEY')
+      if (seen.has(key.value)) reportError(key.range ?? 0, 'DUPLICATE_KEY')
       seen.add(key.value)
-    } else reportDuplicateKeys(key, note)
-    reportDuplicateKeys(value, note)
+    } else reportDuplicateKeys(key, reportError)
+    reportDuplicateKeys(value, reportError)
   }
 }
 
-function offsetOf(source: ErrorPosition): number {
+function getErrorOffset(source: ErrorPosition): number {
   if (typeof source === 'number') return source
   return 'offset' in source ? source.offset : (source[0] ?? 0)
 }

@@ -1,12 +1,12 @@
 import type { GuardCode, Hold } from '../codes.ts'
 import type { State } from '../state/types.ts'
-import type { At } from '../time.ts'
+import type { Instant } from '../time.ts'
 import {
   anyHostUpdateRule,
   blockingRequestRule,
-  dryRun,
   dryRunAtOutageStartRule,
   dryRunConfiguredRule,
+  dryRunRule,
   guestPatchingRule,
   type HoldRule,
   type HoldTarget,
@@ -19,7 +19,7 @@ import {
   powerFailureRule,
   storeUnavailableRule,
   upsUnknownRule,
-} from './holds-rules.ts'
+} from './hold-rules.ts'
 
 /**
  * The reasons for which an action can be blocked, in the order in which they are reported. `work` means that another
@@ -32,11 +32,11 @@ export type HoldReason = (typeof HOLD_REASONS)[number]
  * The rules that can block one kind of action. Every reason must be listed, so that none is forgotten when an action is
  * added. An empty list never blocks.
  */
-type HoldRow<Code extends string = string> = { readonly what: string } & Readonly<
+type HoldRuleSet<Code extends string = string> = { readonly what: string } & Readonly<
   Record<HoldReason, readonly HoldRule<Code>[]>
 >
 
-const OPERATOR_HOLDS = {
+const OPERATOR_HOLD_RULES = {
   leadership: [notLeaderRule],
   store: [],
   pause: [],
@@ -46,35 +46,37 @@ const OPERATOR_HOLDS = {
   'dry-run': [],
 } as const
 
-const SWITCH_HOLDS = {
+const SWITCH_HOLD_RULES = {
   leadership: [notLeaderRule],
   store: [storeUnavailableRule('The watchdog cannot save its state, so a power cycle could not be tracked safely.')],
   pause: [hostRequestRule('paused', 'operator', 'recovery')],
   maintenance: [hostRequestRule('maintenance', 'maintenance', 'recovery')],
   battery: [hostPowerFailureRule, upsUnknownRule],
-  'dry-run': [dryRun('The watchdog is in dry-run mode, so it only reports actions and does not switch any outlets.')],
+  'dry-run': [
+    dryRunRule('The watchdog is in dry-run mode, so it only reports actions and does not switch any outlets.'),
+  ],
 } as const
 
 /**
  * These rules are checked before power is cut, so they report the same codes as the guards in codes.ts. Turning an
  * outlet on is never blocked.
  */
-const SWITCH_ROWS = {
+const SWITCH_RULES_BY_PURPOSE = {
   'switch-recovery': {
     what: 'Power-cycle a dead host',
-    ...SWITCH_HOLDS,
+    ...SWITCH_HOLD_RULES,
     work: [installingPackagesRule('always'), hostRequestRule('updating', 'update', 'recovery')],
   },
   'switch-update': {
     what: 'Power-cycle a host that hangs while rebooting after an update, or a drained host during a recovery test',
-    ...SWITCH_HOLDS,
+    ...SWITCH_HOLD_RULES,
     pause: [hostRequestRule('paused', 'operator', 'update')],
     maintenance: [hostRequestRule('maintenance', 'maintenance', 'update')],
     work: [],
   },
   'switch-ups': {
     what: 'Power-cycle a host to start it after a power failure',
-    ...SWITCH_HOLDS,
+    ...SWITCH_HOLD_RULES,
     pause: [],
     maintenance: [],
     work: [],
@@ -82,13 +84,13 @@ const SWITCH_ROWS = {
   },
   'switch-operator': {
     what: 'Cut power to a host at an operator’s request',
-    ...OPERATOR_HOLDS,
-    store: SWITCH_HOLDS.store,
+    ...OPERATOR_HOLD_RULES,
+    store: SWITCH_HOLD_RULES.store,
     work: [installingPackagesRule('unless-paused')],
   },
-} satisfies Record<string, HoldRow<GuardCode>>
+} satisfies Record<string, HoldRuleSet<GuardCode>>
 
-const UPDATE_HOLDS = {
+const UPDATE_HOLD_RULES = {
   leadership: [notLeaderRule],
   store: [storeUnavailableRule()],
   pause: [blockingRequestRule('paused', 'operator', 'update')],
@@ -97,10 +99,10 @@ const UPDATE_HOLDS = {
   battery: [
     powerFailureRule('ups-on-battery', 'A power failure is in progress; the update will wait until it is over.'),
   ],
-  'dry-run': [{ ...dryRun('The watchdog is in dry-run mode, so it will not install updates.'), lasting: true }],
+  'dry-run': [{ ...dryRunRule('The watchdog is in dry-run mode, so it will not install updates.'), lasting: true }],
 } as const
 
-const GUEST_HOLDS = {
+const GUEST_HOLD_RULES = {
   leadership: [notLeaderRule],
   pause: [blockingRequestRule('paused', 'operator', 'recovery')],
   maintenance: [blockingRequestRule('paused', 'maintenance', 'recovery')],
@@ -109,105 +111,114 @@ const GUEST_HOLDS = {
 } as const
 
 /** The rules that can block each kind of action. `npm run generate` writes this table to docs/holds.md. */
-export const HOLDS = {
-  ...SWITCH_ROWS,
+export const HOLD_RULES_BY_PURPOSE = {
+  ...SWITCH_RULES_BY_PURPOSE,
   'power-stage': {
     what: 'Start a shutdown stage during a power failure',
-    ...OPERATOR_HOLDS,
+    ...OPERATOR_HOLD_RULES,
     'dry-run': [dryRunConfiguredRule],
   },
   'power-failure': {
     what: 'Carry out a step of the power failure plan',
-    ...OPERATOR_HOLDS,
+    ...OPERATOR_HOLD_RULES,
     store: [storeUnavailableRule()],
     'dry-run': [dryRunAtOutageStartRule],
   },
   'update-order': {
     what: 'Accept a new rolling update',
-    ...OPERATOR_HOLDS,
-    store: UPDATE_HOLDS.store,
-    'dry-run': UPDATE_HOLDS['dry-run'],
+    ...OPERATOR_HOLD_RULES,
+    store: UPDATE_HOLD_RULES.store,
+    'dry-run': UPDATE_HOLD_RULES['dry-run'],
   },
-  update: { what: 'Carry out any step of a rolling update', ...UPDATE_HOLDS },
+  update: { what: 'Carry out any step of a rolling update', ...UPDATE_HOLD_RULES },
   'update-take-out': {
     what: 'Take a host out of service for a rolling update',
-    ...UPDATE_HOLDS,
-    work: [...UPDATE_HOLDS.work, guestPatchingRule('Guests are being patched, and the host’s update has not begun.')],
-    battery: [...UPDATE_HOLDS.battery, upsUnknownRule],
+    ...UPDATE_HOLD_RULES,
+    work: [
+      ...UPDATE_HOLD_RULES.work,
+      guestPatchingRule('Guests are being patched, and the host’s update has not begun.'),
+    ],
+    battery: [...UPDATE_HOLD_RULES.battery, upsUnknownRule],
   },
-  'update-undo': { what: 'Undo an aborted rolling update', ...UPDATE_HOLDS, pause: [], maintenance: [], work: [] },
+  'update-undo': { what: 'Undo an aborted rolling update', ...UPDATE_HOLD_RULES, pause: [], maintenance: [], work: [] },
   'proof-order': {
     what: 'Accept a recovery test or load test (once started, it follows the same rules as a rolling update)',
-    ...UPDATE_HOLDS,
-    battery: GUEST_HOLDS.battery,
-    'dry-run': [dryRun('The watchdog is in dry-run mode, so it will not run tests.')],
+    ...UPDATE_HOLD_RULES,
+    battery: GUEST_HOLD_RULES.battery,
+    'dry-run': [dryRunRule('The watchdog is in dry-run mode, so it will not run tests.')],
   },
   'guest-recovery': {
     what: 'Reset a hung VM',
-    ...GUEST_HOLDS,
+    ...GUEST_HOLD_RULES,
     store: [storeUnavailableRule()],
-    work: [...GUEST_HOLDS.work, guestPatchingRule('Guest patching is in progress and may involve this VM.')],
-    'dry-run': [dryRun('The VM would be reset now, but the watchdog is in dry-run mode.')],
+    work: [...GUEST_HOLD_RULES.work, guestPatchingRule('Guest patching is in progress and may involve this VM.')],
+    'dry-run': [dryRunRule('The VM would be reset now, but the watchdog is in dry-run mode.')],
   },
   'missed-start': {
     what: 'Start a guest that did not start at boot',
-    ...GUEST_HOLDS,
+    ...GUEST_HOLD_RULES,
     store: [],
-    'dry-run': [dryRun('The guest would be started now, but the watchdog is in dry-run mode.')],
+    'dry-run': [dryRunRule('The guest would be started now, but the watchdog is in dry-run mode.')],
   },
   'guest-order': {
     what: 'Start or resume a guest at an operator’s request',
-    ...OPERATOR_HOLDS,
+    ...OPERATOR_HOLD_RULES,
     work: [
       hostRequestRule('updating', 'update', 'recovery'),
       guestPatchingRule('Guest patching is in progress and may involve this guest.'),
     ],
-    battery: GUEST_HOLDS.battery,
+    battery: GUEST_HOLD_RULES.battery,
   },
   patching: {
     what: 'Take, roll back or remove a snapshot for guest patching',
-    ...UPDATE_HOLDS,
+    ...UPDATE_HOLD_RULES,
     // Patching needs neither leadership nor the state store: Ansible calls its local instance, and the snapshots
     // themselves record unfinished work.
     leadership: [],
     store: [],
-    work: [anyHostUpdateRule, ...UPDATE_HOLDS.work],
-    battery: GUEST_HOLDS.battery,
+    work: [anyHostUpdateRule, ...UPDATE_HOLD_RULES.work],
+    battery: GUEST_HOLD_RULES.battery,
     'dry-run': [
-      dryRun('The watchdog is in dry-run mode and will not change any guests; --check shows what would be patched.'),
+      dryRunRule(
+        'The watchdog is in dry-run mode and will not change any guests; --check shows what would be patched.',
+      ),
     ],
   },
   disarm: {
     what: 'Disarm a node’s watchdog at an operator’s request',
-    ...OPERATOR_HOLDS,
+    ...OPERATOR_HOLD_RULES,
     store: [storeUnavailableRule()],
   },
-  'arm-ha': { what: 'Re-arm HA after `node-watchdog disarm`', ...OPERATOR_HOLDS, battery: [haMustStayDisarmedRule] },
-  order: { what: 'Start watchdog-mux again, or change or test a VM’s watchdog device', ...OPERATOR_HOLDS },
-} satisfies Record<string, HoldRow>
+  'arm-ha': {
+    what: 'Re-arm HA after `node-watchdog disarm`',
+    ...OPERATOR_HOLD_RULES,
+    battery: [haMustStayDisarmedRule],
+  },
+  order: { what: 'Start watchdog-mux again, or change or test a VM’s watchdog device', ...OPERATOR_HOLD_RULES },
+} satisfies Record<string, HoldRuleSet>
 
-export type ActionPurpose = keyof typeof HOLDS
-export type SwitchPurpose = keyof typeof SWITCH_ROWS
-type HoldCodeOf<Purpose> = Purpose extends SwitchPurpose ? GuardCode : string
+export type ActionPurpose = keyof typeof HOLD_RULES_BY_PURPOSE
+export type SwitchPurpose = keyof typeof SWITCH_RULES_BY_PURPOSE
+type PurposeHoldCode<Purpose> = Purpose extends SwitchPurpose ? GuardCode : string
 
 /**
  * Returns everything that currently blocks an action of this purpose on this target. An empty list means that the
  * action may run. Pass `reasons` to check only some of the reasons.
  */
-export function holdsOn<Purpose extends ActionPurpose>(
+export function listActiveHolds<Purpose extends ActionPurpose>(
   state: State,
   purpose: Purpose,
   target: HoldTarget,
-  now: At,
+  now: Instant,
   reasons: readonly HoldReason[] = HOLD_REASONS,
-): Hold<HoldCodeOf<Purpose>>[] {
-  const row: HoldRow = HOLDS[purpose]
+): Hold<PurposeHoldCode<Purpose>>[] {
+  const rules: HoldRuleSet = HOLD_RULES_BY_PURPOSE[purpose]
   const holds: Hold[] = []
   for (const reason of reasons) {
-    for (const { code, lasting, check } of row[reason]) {
+    for (const { code, lasting, check } of rules[reason]) {
       const sentence = check(state, target, now)
       if (sentence !== undefined) holds.push(lasting ? { code, sentence, lasting } : { code, sentence })
     }
   }
-  return holds as Hold<HoldCodeOf<Purpose>>[]
+  return holds as Hold<PurposeHoldCode<Purpose>>[]
 }

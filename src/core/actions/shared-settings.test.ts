@@ -1,7 +1,7 @@
 import { expect, test } from 'vitest'
 import { disarmRowFixture } from '../node-watchdog/testing/observations.ts'
 import type { State } from '../state/types.ts'
-import { decideSettingRelease, type SharedSetting, settingOwnersOf } from './shared-settings.ts'
+import { decideSettingRelease, listSettingOwners, type SharedSetting } from './shared-settings.ts'
 
 const outage = (phase: string, progress?: object, step = 'running') => ({
   powerOutages: {
@@ -64,12 +64,12 @@ test.each<[string, SharedSetting, string, State, string]>([
   ],
   ['the plan clears noout beside an update without it', 'noout', 'ups', stateOf(update({ maintenance: true })), 'undo'],
 ])('when an owner releases a shared setting, %s', (_, setting, self, state, expected) => {
-  expect(decideSettingRelease(settingOwnersOf(state, 'home', setting, self)).do).toBe(expected)
+  expect(decideSettingRelease(listSettingOwners(state, 'home', setting, self)).do).toBe(expected)
 })
 
 test('a setting that no feature has applied has no owner that would undo it', () => {
   const state = stateOf(outage('on-battery', { ha: 'free', ceph: 'clear' }), disarm({ mustRearmHa: false }), update({}))
   for (const setting of ['ha-disarmed', 'ha-maintenance', 'noout'] as const) {
-    expect(settingOwnersOf(state, 'home', setting).filter(({ undoes }) => undoes)).toEqual([])
+    expect(listSettingOwners(state, 'home', setting).filter(({ mustUndo }) => mustUndo)).toEqual([])
   }
 })

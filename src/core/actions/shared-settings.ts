@@ -1,7 +1,7 @@
-import { list } from '../phrase.ts'
-import { activeUpdateRun, currentHost } from '../queries/live-update.ts'
+import { formatList } from '../format.ts'
+import { activeUpdateRun, currentHost } from '../queries/active-update.ts'
 import { planNeedsHaDisarmed } from '../queries/plan-progress.ts'
-import { runNameOf } from '../queries/proofs.ts'
+import { getRunDisplayName } from '../queries/proofs.ts'
 import { activePowerOutage } from '../queries/supply.ts'
 import type { State } from '../state/types.ts'
 
@@ -23,7 +23,7 @@ export type SettingOwner = {
    * Whether this owner has to undo the setting, because the owner either applied the setting or shares it with an owner
    * that did. A setting without such an owner was made by hand.
    */
-  readonly undoes: boolean
+  readonly mustUndo: boolean
   /** Whether the action that undoes the setting has been sent, so that the setting may be reverted at any moment. */
   readonly isUndoing?: boolean
   /** The way HA treats its resources while it is disarmed. */
@@ -31,19 +31,19 @@ export type SettingOwner = {
 }
 
 /** Returns the owners of a setting, except for the one with the ID `except`. */
-export function settingOwnersOf(
+export function listSettingOwners(
   state: State,
   cluster: string,
   setting: SharedSetting,
-  except?: string,
+  excludedId?: string,
 ): readonly SettingOwner[] {
-  const all = [
+  const owners = [
     ...(setting === 'ha-disarmed' ? disarmsAsSettingOwners(state, cluster) : []),
     powerPlanAsSettingOwner(state, cluster, setting),
     updateAsSettingOwner(state, cluster, setting),
   ]
-  return all.filter(
-    (owner): owner is SettingOwner => owner !== undefined && owner.id !== except && (owner.needs || owner.undoes),
+  return owners.filter(
+    (owner): owner is SettingOwner => owner !== undefined && owner.id !== excludedId && (owner.needs || owner.mustUndo),
   )
 }
 
@@ -55,10 +55,10 @@ export function decideSettingRelease(others: readonly SettingOwner[]): {
   readonly do: 'undo' | 'leave' | 'wait'
   readonly reason: string
 } {
-  const needing = others.filter(({ needs }) => needs)
-  const reason = list(needing.map((owner) => owner.reason))
-  if (needing.length === 0) return { do: 'undo', reason }
-  return { do: needing.some(({ undoes }) => undoes) ? 'leave' : 'wait', reason }
+  const activeOwners = others.filter(({ needs }) => needs)
+  const reason = formatList(activeOwners.map((owner) => owner.reason))
+  if (activeOwners.length === 0) return { do: 'undo', reason }
+  return { do: activeOwners.some(({ mustUndo }) => mustUndo) ? 'leave' : 'wait', reason }
 }
 
 function disarmsAsSettingOwners({ disarms }: State, cluster: string): readonly SettingOwner[] {
@@ -68,7 +68,7 @@ function disarmsAsSettingOwners({ disarms }: State, cluster: string): readonly S
       id: `disarm/${node}`,
       reason: `work on ${node}`,
       needs: goal === 'disarmed',
-      undoes: true,
+      mustUndo: true,
       isUndoing: goal === 'armed' && askedAt !== undefined,
       mode,
     }))
@@ -82,24 +82,24 @@ function powerPlanAsSettingOwner(state: State, cluster: string, setting: SharedS
   const outage = activePowerOutage(state)
   if (outage === undefined || setting === 'ha-maintenance') return undefined
   const { ha, haMethod, ceph = 'clear' } = outage.clusters[cluster] ?? {}
-  const about = { id: 'ups', reason: 'the power failure', needs: planNeedsHaDisarmed(state, cluster) }
-  if (setting === 'noout') return { ...about, undoes: ceph !== 'clear', isUndoing: ceph === 'clearing' }
-  const undoes = haMethod === 'disarm' && ha !== 'rearmed' && ha !== 'free'
-  return { ...about, undoes, isUndoing: undoes && ha === 'arming', mode: 'ignore' }
+  const base = { id: 'ups', reason: 'the power failure', needs: planNeedsHaDisarmed(state, cluster) }
+  if (setting === 'noout') return { ...base, mustUndo: ceph !== 'clear', isUndoing: ceph === 'clearing' }
+  const mustUndo = haMethod === 'disarm' && ha !== 'rearmed' && ha !== 'free'
+  return { ...base, mustUndo, isUndoing: mustUndo && ha === 'arming', mode: 'ignore' }
 }
 
 function updateAsSettingOwner(state: State, cluster: string, setting: SharedSetting): SettingOwner | undefined {
   const run = activeUpdateRun(state)
   const host = run && currentHost(run)
   if (run === undefined || host?.cluster !== cluster) return undefined
-  const about = { id: 'update', reason: `the ${runNameOf(run)} of ${host.host}` }
+  const base = { id: 'update', reason: `the ${getRunDisplayName(run)} of ${host.host}` }
   if (setting !== 'ha-disarmed') {
     const isSet = (setting === 'noout' ? host.noout : host.maintenance) !== undefined
     // In its last step, the update may already have cleared `noout`, so other features must not rely on the update to
     // clear that flag.
-    return { ...about, needs: isSet && host.step !== 'returning-guests', undoes: isSet }
+    return { ...base, needs: isSet && host.step !== 'returning-guests', mustUndo: isSet }
   }
   if (host.haRelease?.method !== 'disarm') return undefined
   const isUndoing = host.haRelease.isUndoing === true
-  return { ...about, needs: !isUndoing, undoes: true, isUndoing, mode: 'ignore' }
+  return { ...base, needs: !isUndoing, mustUndo: true, isUndoing, mode: 'ignore' }
 }

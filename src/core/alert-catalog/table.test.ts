@@ -1,7 +1,7 @@
 import { readFileSync } from 'node:fs'
 import { describe, expect, test } from 'vitest'
 import { BUILT_IN_ALERTS, isCheckAlert } from '../checks/catalog.ts'
-import { type BuiltInAlertName, runbookLinkOf } from './table.ts'
+import { type BuiltInAlertName, buildRunbookLink } from './table.ts'
 
 const runbook = readFileSync(new URL('../../../docs/runbook.md', import.meta.url), 'utf8')
 const names = Object.keys(BUILT_IN_ALERTS) as BuiltInAlertName[]
@@ -12,7 +12,7 @@ describe('the alert catalog', () => {
     (name) => {
       expect(name).toMatch(/^(?:Proxmox|Outlet|Power|Kasa|Ups|Update|Guest|Image|Watchdog)(?:[A-Z]+[a-z]+)+$/)
       expect(BUILT_IN_ALERTS[name]?.means).toMatch(/\.$/)
-      const { pathname, hash } = new URL(runbookLinkOf(name), 'https://example.org')
+      const { pathname, hash } = new URL(buildRunbookLink(name), 'https://example.org')
       expect(pathname).toBe('/docs/runbook.md')
       const headings = [...runbook.matchAll(/^## (.+)$/gm)].map((match) => `#${match[1]?.toLowerCase()}`)
       expect(headings).toContain(hash)

@@ -1,4 +1,4 @@
-import type { AlertDefinition, CheckAlertName } from './own-types.ts'
+import type { AlertDefinition, CheckAlertName } from './built-in-types.ts'
 
 const SECOND = 1_000
 const MINUTE = 60 * SECOND
@@ -723,6 +723,6 @@ export type ObservedAlertName = AlertNameOfKind<'observed'> | CheckAlertName
 export type NoticeName = AlertNameOfKind<'notice'>
 
 /** Returns the link to the alert's section in docs/runbook.md. */
-export function runbookLinkOf(name: string): string {
+export function buildRunbookLink(name: string): string {
   return `docs/runbook.md#${name.toLowerCase()}`
 }

@@ -17,7 +17,7 @@ export type AlertUpdate = {
   readonly source: AlertSource
   /** The status of the alert. A `notice` is a one-time event that is reported once and never resolves. */
   readonly status: 'firing' | 'resolved' | 'notice'
-  /** A hash of the labels as 16 hex digits, computed as Prometheus does. See `fingerprintOf`. */
+  /** A hash of the labels as 16 hex digits, computed as Prometheus does. See `computeFingerprint`. */
   readonly fingerprint: string
   /** The labels always include `alertname`, and include `severity` if the source provided one. */
   readonly labels: Labels

@@ -1,7 +1,7 @@
 import fc from 'fast-check'
 import { describe, expect, test } from 'vitest'
 import type { Labels } from '../alert-catalog/types.ts'
-import { fingerprintOf } from './fingerprint.ts'
+import { computeFingerprint } from './fingerprint.ts'
 
 /** A literal implementation of the definition: FNV-1a over UTF-8, with the names in byte order. */
 function defined(labels: Labels): string {
@@ -18,15 +18,15 @@ function defined(labels: Labels): string {
 describe('fingerprints', () => {
   test('a fingerprint equals the one that Prometheus computes', () => {
     // These values come from model/signature_test.go in prometheus/common.
-    expect(BigInt(`0x${fingerprintOf({})}`)).toBe(14_695_981_039_346_656_037n)
+    expect(BigInt(`0x${computeFingerprint({})}`)).toBe(14_695_981_039_346_656_037n)
     const labels = { name: 'garland, briggs', fear: 'love is not enough' }
-    expect(BigInt(`0x${fingerprintOf(labels)}`)).toBe(5_799_056_148_416_392_346n)
+    expect(BigInt(`0x${computeFingerprint(labels)}`)).toBe(5_799_056_148_416_392_346n)
   })
 
   test('a fingerprint does not depend on the order of the labels', () => {
-    expect(fingerprintOf({ a: '1', b: '2' })).toBe(fingerprintOf({ b: '2', a: '1' }))
-    expect(fingerprintOf({ a: '1', b: '2' })).not.toBe(fingerprintOf({ a: '2', b: '1' }))
-    expect(fingerprintOf({ ab: 'c' })).not.toBe(fingerprintOf({ a: 'bc' }))
+    expect(computeFingerprint({ a: '1', b: '2' })).toBe(computeFingerprint({ b: '2', a: '1' }))
+    expect(computeFingerprint({ a: '1', b: '2' })).not.toBe(computeFingerprint({ a: '2', b: '1' }))
+    expect(computeFingerprint({ ab: 'c' })).not.toBe(computeFingerprint({ a: 'bc' }))
   })
 
   test('a fingerprint follows the definition for arbitrary label text', () => {
@@ -41,7 +41,7 @@ describe('fingerprints', () => {
         const wellFormed = Object.fromEntries(
           Object.entries(labels).map(([name, value]) => [name.toWellFormed(), value]),
         )
-        expect(fingerprintOf(labels)).toBe(defined(wellFormed))
+        expect(computeFingerprint(labels)).toBe(defined(wellFormed))
       }),
       { numRuns: 500 },
     )

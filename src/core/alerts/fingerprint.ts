@@ -11,7 +11,7 @@ const SEPARATOR = 0xff
  * Hashes a label set to 16 hex digits, using 64-bit FNV-1a over `name 0xff value 0xff` in name order. This matches
  * `LabelSet.Fingerprint` in Prometheus, so an alert keeps its fingerprint when it passes through Alertmanager.
  */
-export function fingerprintOf(labels: Labels): string {
+export function computeFingerprint(labels: Labels): string {
   const hash = new Fnv1aHash()
   for (const name of Object.keys(labels).sort(compareUtf8)) {
     hash.addText(name)
@@ -26,17 +26,17 @@ export function fingerprintOf(labels: Labels): string {
  * Compares strings by UTF-8 bytes, as Go does. JavaScript's UTF-16 order differs outside the Basic Multilingual Plane.
  */
 function compareUtf8(a: string, b: string): number {
-  for (let at = 0; at < a.length && at < b.length; ) {
-    const [one, other] = [codePointOrReplacement(a, at), codePointOrReplacement(b, at)]
-    if (one !== other) return one - other
-    at += one > 0xffff ? 2 : 1
+  for (let index = 0; index < a.length && index < b.length; ) {
+    const [codePointA, codePointB] = [codePointOrReplacement(a, index), codePointOrReplacement(b, index)]
+    if (codePointA !== codePointB) return codePointA - codePointB
+    index += codePointA > 0xffff ? 2 : 1
   }
   return a.length - b.length
 }
 
 /** Returns the code point at an index. A lone surrogate is treated as U+FFFD. */
-function codePointOrReplacement(text: string, at: number): number {
-  const code = text.codePointAt(at) as number
+function codePointOrReplacement(text: string, index: number): number {
+  const code = text.codePointAt(index) as number
   return code >= 0xd800 && code <= 0xdfff ? 0xfffd : code
 }
 
@@ -56,15 +56,15 @@ class Fnv1aHash {
 
   /** Adds the text as UTF-8. It is encoded by hand because the core cannot use TextEncoder. */
   addText(text: string): void {
-    for (let at = 0; at < text.length; at += 1) {
-      const code = text.charCodeAt(at)
+    for (let index = 0; index < text.length; index += 1) {
+      const code = text.charCodeAt(index)
       if (code < 0x80) {
         this.add(code)
         continue
       }
-      const found = codePointOrReplacement(text, at)
-      if (found > 0xffff) at += 1
-      this.#addMultiByteCodePoint(found)
+      const codePoint = codePointOrReplacement(text, index)
+      if (codePoint > 0xffff) index += 1
+      this.#addMultiByteCodePoint(codePoint)
     }
   }
 

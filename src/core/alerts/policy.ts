@@ -40,7 +40,7 @@ export type ChannelPolicy = {
   /**
    * True if the channel forwards to an Alertmanager that sends the alerts back, and so does not reach a person itself.
    */
-  readonly loops: boolean
+  readonly loopsBack: boolean
   readonly rate: RateLimit
 }
 

@@ -1,40 +1,50 @@
-import { list } from '../phrase.ts'
+import { formatList } from '../format.ts'
 import { oldestMajorVersion } from './access/features.ts'
-import { missingPrivilegesFor, surplusPrivileges } from './access/missing.ts'
-import { finding } from './finding.ts'
+import { findMissingPrivileges, findSurplusPrivileges } from './access/privileges.ts'
+import { createFinding } from './finding.ts'
 import type { AuditedCluster, AuditFinding } from './types.ts'
 
 /** Audits the endpoints of a cluster and the privileges of its token. */
-export function accessFindings(audited: AuditedCluster): readonly AuditFinding[] {
-  return [...endpointFindings(audited), ...tokenFindings(audited)]
+export function accessFindings(auditedCluster: AuditedCluster): readonly AuditFinding[] {
+  return [...endpointFindings(auditedCluster), ...tokenFindings(auditedCluster)]
 }
 
 function endpointFindings({ cluster, endpoints, model }: AuditedCluster): AuditFinding[] {
-  const about = { cluster }
+  const scope = { cluster }
   const members = model?.nodes.filter(({ online }) => online !== false) ?? []
-  const unasked = members.filter(({ asked, errors }) => !asked && Object.keys(errors).length === 0)
-  const unchecked = endpoints.filter(({ trust }) => trust === 'nothing').map(({ url }) => url)
+  const unqueriedNodes = members.filter(({ asked, errors }) => !asked && Object.keys(errors).length === 0)
+  const unverifiedUrls = endpoints.filter(({ trust }) => trust === 'nothing').map(({ url }) => url)
   const found: AuditFinding[] = []
   if (endpoints.length === 0) {
     found.push(
-      finding('no-endpoint', `Cluster ${cluster} has no endpoint.`, 'Configure an endpoint for each node.', about),
+      createFinding(
+        'no-endpoint',
+        `Cluster ${cluster} has no endpoint.`,
+        'Configure an endpoint for each node.',
+        scope,
+      ),
     )
   }
   if (endpoints.length === 1 && members.length > 1) {
     const sentence = `Cluster ${cluster} has only one endpoint: ${endpoints[0]?.url}.`
-    found.push(finding('one-endpoint', sentence, 'Configure an endpoint for each node.', about))
+    found.push(createFinding('one-endpoint', sentence, 'Configure an endpoint for each node.', scope))
   } else {
-    for (const { name } of endpoints.length === 0 ? [] : unasked) {
+    for (const { name } of endpoints.length === 0 ? [] : unqueriedNodes) {
       const sentence = `${name} in cluster ${cluster} has no working endpoint of its own.`
       found.push(
-        finding('node-without-endpoint', sentence, 'Add its address to the endpoints.', { cluster, node: name }),
+        createFinding('node-without-endpoint', sentence, 'Add its address to the endpoints.', { cluster, node: name }),
       )
     }
   }
-  if (unchecked.length > 0) {
-    const sentence = `Certificate verification is off for ${list(unchecked)}.`
+  if (unverifiedUrls.length > 0) {
+    const sentence = `Certificate verification is off for ${formatList(unverifiedUrls)}.`
     found.push(
-      finding('certificate-unchecked', sentence, 'Pin the fingerprint shown by proxmox-watchdog proxmox check.', about),
+      createFinding(
+        'certificate-unchecked',
+        sentence,
+        'Pin the fingerprint shown by proxmox-watchdog proxmox check.',
+        scope,
+      ),
     )
   }
   return found
@@ -43,29 +53,34 @@ function endpointFindings({ cluster, endpoints, model }: AuditedCluster): AuditF
 function tokenFindings({ cluster, features, permissions, model }: AuditedCluster): AuditFinding[] {
   if (permissions === undefined) return []
   const major = oldestMajorVersion(model?.nodes.map(({ version }) => version) ?? [])
-  const about = { cluster }
-  const lacking = features.flatMap((feature) =>
-    missingPrivilegesFor(feature, permissions, major).map(
+  const scope = { cluster }
+  const missingPrivileges = features.flatMap((feature) =>
+    findMissingPrivileges(feature, permissions, major).map(
       ({ privilege, path }) => `${privilege} on ${path} (${feature})`,
     ),
   )
-  const more = Object.entries(surplusPrivileges(features, permissions, major)).map(
+  const excessPrivileges = Object.entries(findSurplusPrivileges(features, permissions, major)).map(
     ([privilege, paths]) => `${privilege} on ${shortestPath(paths)}`,
   )
   const found: AuditFinding[] = []
-  if (lacking.length > 0) {
-    const sentence = `The token for cluster ${cluster} lacks ${list(lacking)}.`
-    found.push(finding('token-lacks', sentence, 'Run the commands printed by proxmox-watchdog proxmox role.', about))
-  }
-  if (more.length > 0) {
-    const shown = more.length > 6 ? [...more.slice(0, 6), `${more.length - 6} more`] : more
-    const sentence = `The token for cluster ${cluster} has more privileges than it needs: ${list(shown)}.`
+  if (missingPrivileges.length > 0) {
+    const sentence = `The token for cluster ${cluster} lacks ${formatList(missingPrivileges)}.`
     found.push(
-      finding(
+      createFinding('token-lacks', sentence, 'Run the commands printed by proxmox-watchdog proxmox role.', scope),
+    )
+  }
+  if (excessPrivileges.length > 0) {
+    const listedPrivileges =
+      excessPrivileges.length > 6
+        ? [...excessPrivileges.slice(0, 6), `${excessPrivileges.length - 6} more`]
+        : excessPrivileges
+    const sentence = `The token for cluster ${cluster} has more privileges than it needs: ${formatList(listedPrivileges)}.`
+    found.push(
+      createFinding(
         'token-too-strong',
         sentence,
         'Create a new token with the commands printed by proxmox-watchdog proxmox role.',
-        about,
+        scope,
       ),
     )
   }

@@ -33,5 +33,5 @@ export function audit(input: AuditInput): readonly AuditFinding[] {
 }
 
 export function worstSeverity(findings: readonly Pick<AuditFinding, 'severity'>[]): FindingSeverity | undefined {
-  return SEVERITY_ORDER.find((severity) => findings.some((each) => each.severity === severity))
+  return SEVERITY_ORDER.find((severity) => findings.some((finding) => finding.severity === severity))
 }

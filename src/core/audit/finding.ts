@@ -4,7 +4,12 @@ import type { AuditFinding } from './types.ts'
 
 type FindingDetails = { readonly cluster?: string; readonly node?: string; readonly severity?: FindingSeverity }
 
-export function finding(code: AuditCode, sentence: string, remedy: string, more: FindingDetails = {}): AuditFinding {
+export function createFinding(
+  code: AuditCode,
+  sentence: string,
+  remedy: string,
+  details: FindingDetails = {},
+): AuditFinding {
   const { severity, why } = AUDIT_CODES[code]
-  return { code, severity, sentence, why, remedy, ...more }
+  return { code, severity, sentence, why, remedy, ...details }
 }

@@ -1,4 +1,4 @@
-import { parseLine } from '../reboots/journal-line.ts'
+import { parseJournalLine } from '../reboots/journal-line.ts'
 import { type LiveJournalWarnings, scanLiveJournal } from '../reboots/live.ts'
 
 /** The state of a node's watchdog according to its journal since boot. It is `unknown` if the lines do not show it. */
@@ -25,15 +25,15 @@ export function parseWatchdogMuxJournal(node: string, lines: readonly string[]):
   let clients: number[] = []
   const ha = { 'pve-ha-lrm': 'unknown', 'pve-ha-crm': 'unknown' } as Record<string, WatchdogMuxJournalState['lrm']>
   for (const text of lines) {
-    const line = parseLine(text)
+    const line = parseJournalLine(text)
     if (line === undefined) continue
     const { identifier, message } = line
     if (identifier === 'watchdog-mux') {
-      const started = /^Watchdog driver '(.*)', version/.exec(message)?.[1]
+      const driverName = /^Watchdog driver '(.*)', version/.exec(message)?.[1]
       const client = /^added new client \(PID (\d+)\) to watch/.exec(message)?.[1]
-      if (started !== undefined) {
+      if (driverName !== undefined) {
         mux = 'running'
-        driver = started
+        driver = driverName
         clients = []
       }
       if (client !== undefined) clients.push(Number(client))
@@ -62,10 +62,10 @@ export function parseWatchdogMuxJournal(node: string, lines: readonly string[]):
 function parseSoftdogOptions(message: string): WatchdogMuxJournalState['softdog'] {
   const options = /^softdog: initialized\. (.*)$/.exec(message)?.[1]
   if (options === undefined) return undefined
-  const value = (name: string) => new RegExp(`\\b${name}=(\\d+)`).exec(options)?.[1]
-  const margin = value('soft_margin')
-  const nowayout = value('nowayout')
-  const noboot = value('soft_noboot')
+  const readOption = (name: string) => new RegExp(`\\b${name}=(\\d+)`).exec(options)?.[1]
+  const margin = readOption('soft_margin')
+  const nowayout = readOption('nowayout')
+  const noboot = readOption('soft_noboot')
   return {
     ...(margin === undefined ? {} : { marginS: Number(margin) }),
     ...(nowayout === undefined ? {} : { nowayout: nowayout !== '0' }),

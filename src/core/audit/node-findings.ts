@@ -1,44 +1,50 @@
-import { list } from '../phrase.ts'
-import { finding } from './finding.ts'
+import { formatList } from '../format.ts'
+import { createFinding } from './finding.ts'
 import {
   describeWatchdogDevice,
   hasWatchdogMuxClient,
   isSelfFencingActive,
   isWatchdogDeviceOpen,
   usesSoftdog,
-} from './node-picture.ts'
+} from './node-watchdog-state.ts'
 import type { AuditedCluster, AuditFinding, NodeFacts } from './types.ts'
 
 /** Reports what is about to reset a node, and what could reset it by accident. */
 export function nodeFindings({ cluster, model }: AuditedCluster, facts: NodeFacts): readonly AuditFinding[] {
   const { node, online } = facts
   if (online === false) return []
-  const about = { cluster, node }
-  const services = (model?.ha?.value.services ?? []).some(({ state }) => state !== 'ignored')
-  const found = [...imminentResetFindings(facts, about), ...watchdogMuxMissingFindings(facts, services, about)]
-  const held = isWatchdogDeviceOpen(facts)
-  const client = hasWatchdogMuxClient(facts)
-  if (held === undefined && client !== true) {
-    const troubles = [facts.journalTrouble, facts.insideTrouble].filter((each) => each !== undefined)
-    const said = troubles.length > 0 ? ` ${troubles.join(' ')}` : ''
+  const scope = { cluster, node }
+  const hasHaServices = (model?.ha?.value.services ?? []).some(({ state }) => state !== 'ignored')
+  const found = [...imminentResetFindings(facts, scope), ...watchdogMuxMissingFindings(facts, hasHaServices, scope)]
+  const isDeviceOpen = isWatchdogDeviceOpen(facts)
+  const hasClient = hasWatchdogMuxClient(facts)
+  if (isDeviceOpen === undefined && hasClient !== true) {
+    const errors = [facts.journalError, facts.inspectionError].filter((error) => error !== undefined)
+    const errorText = errors.length > 0 ? ` ${errors.join(' ')}` : ''
     const remedy =
       'Grant Sys.Syslog on /nodes (see proxmox-watchdog proxmox check), and configure ssh for the node’s cluster.'
     return [
       ...found,
-      finding('watchdog-unseen', `The state of the watchdog device on ${node} is unknown.${said}`, remedy, about),
+      createFinding(
+        'watchdog-unseen',
+        `The state of the watchdog device on ${node} is unknown.${errorText}`,
+        remedy,
+        scope,
+      ),
     ]
   }
   if (isSelfFencingActive(facts) === true) {
     found.push(
-      finding(
+      createFinding(
         'self-fence-active',
         `HA is active on ${node}, so the node will reset itself if it loses quorum for about a minute.`,
         `Before you work on its network, run proxmox-watchdog node-watchdog disarm ${node} --for 2h.`,
-        about,
+        scope,
       ),
     )
-  } else if (held === true || client === true) found.push(openDeviceFinding(facts, client, services, about))
-  return [...found, ...nowayoutFindings(facts, held === true, about)]
+  } else if (isDeviceOpen === true || hasClient === true)
+    found.push(openDeviceFinding(facts, hasClient, hasHaServices, scope))
+  return [...found, ...nowayoutFindings(facts, isDeviceOpen === true, scope)]
 }
 
 type NodeRef = { readonly cluster: string; readonly node: string }
@@ -50,56 +56,61 @@ type NodeRef = { readonly cluster: string; readonly node: string }
  */
 function openDeviceFinding(
   facts: NodeFacts,
-  client: boolean | undefined,
-  services: boolean,
-  about: NodeRef,
+  hasClient: boolean | undefined,
+  hasHaServices: boolean,
+  scope: NodeRef,
 ): AuditFinding {
   const { node } = facts
-  const idle = services ? 'HA is idle there' : client === false ? 'HA does not use it' : 'no client was seen'
-  const use = client === true ? 'only the HA manager uses it (the manager releases it when quorum is lost)' : idle
-  return finding(
+  const idleText = hasHaServices
+    ? 'HA is idle there'
+    : hasClient === false
+      ? 'HA does not use it'
+      : 'no client was seen'
+  const usageText =
+    hasClient === true ? 'only the HA manager uses it (the manager releases it when quorum is lost)' : idleText
+  return createFinding(
     'time-bomb',
-    `watchdog-mux on ${node} holds ${describeWatchdogDevice(facts)} open, and ${use}.`,
-    services
+    `watchdog-mux on ${node} holds ${describeWatchdogDevice(facts)} open, and ${usageText}.`,
+    hasHaServices
       ? 'Never kill or stop watchdog-mux by hand.'
       : `If you do not use HA, run proxmox-watchdog node-watchdog disarm ${node} --for-good. Otherwise never kill or stop watchdog-mux.`,
-    services ? { ...about, severity: 'info' } : about,
+    hasHaServices ? { ...scope, severity: 'info' } : scope,
   )
 }
 
-function imminentResetFindings({ node, journal, inside }: NodeFacts, about: NodeRef): AuditFinding[] {
-  const muxRuns = (inside?.units['watchdog-mux']?.pid ?? 0) > 0
-  const running = inside?.root === true && inside.holders.length === 0
-  const unfed = running ? inside.devices.find(({ state }) => state === 'active') : undefined
+function imminentResetFindings({ node, journal, inside }: NodeFacts, scope: NodeRef): AuditFinding[] {
+  const isMuxRunning = (inside?.units['watchdog-mux']?.pid ?? 0) > 0
+  const hasNoHolders = inside?.root === true && inside.holders.length === 0
+  const unfedDevice = hasNoHolders ? inside.devices.find(({ state }) => state === 'active') : undefined
   return [
     ...(journal?.fence === undefined
       ? []
       : [
-          finding(
+          createFinding(
             'fence-near',
             journal.fence.sentence,
             'Check the node’s network and corosync now. This is the last chance to move important guests off the node.',
-            about,
+            scope,
           ),
         ]),
-    ...(inside?.marker === true && !muxRuns
+    ...(inside?.marker === true && !isMuxRunning
       ? [
-          finding(
+          createFinding(
             'stale-marker',
             `/run/watchdog-mux.active exists on ${node}, but watchdog-mux is not running.`,
             'Migrate the guests off the node and reboot it. Do not start anything that opens the watchdog device.',
-            about,
+            scope,
           ),
         ]
       : []),
-    ...(unfed === undefined
+    ...(unfedDevice === undefined
       ? []
       : [
-          finding(
+          createFinding(
             'device-unfed',
-            `${unfed.name} on ${node}${unfed.identity === undefined ? '' : ` (${unfed.identity})`} is running, but no process is feeding it.`,
+            `${unfedDevice.name} on ${node}${unfedDevice.identity === undefined ? '' : ` (${unfedDevice.identity})`} is running, but no process is feeding it.`,
             'Expect the node to reset when the device’s timeout expires. Find out which program opened the device.',
-            about,
+            scope,
           ),
         ]),
   ]
@@ -107,36 +118,36 @@ function imminentResetFindings({ node, journal, inside }: NodeFacts, about: Node
 
 function watchdogMuxMissingFindings(
   { node, inside, journal }: NodeFacts,
-  services: boolean,
-  about: NodeRef,
+  hasHaServices: boolean,
+  scope: NodeRef,
 ): AuditFinding[] {
   const unit = inside?.units['watchdog-mux']
-  const gone = unit === undefined ? journal?.mux === 'ended' : unit.pid === 0
-  if (!gone || !services) return []
+  const isMuxStopped = unit === undefined ? journal?.mux === 'ended' : unit.pid === 0
+  if (!isMuxStopped || !hasHaServices) return []
   const masked = /^masked/.test(unit?.enabled ?? '')
   const sentence = `watchdog-mux on ${node} is not running${masked ? ' and is masked' : ''}, but HA manages services.`
   return [
-    finding(
+    createFinding(
       'mux-missing',
       sentence,
       `Run proxmox-watchdog node-watchdog arm ${node}, or take the node out of HA.`,
-      about,
+      scope,
     ),
   ]
 }
 
-function nowayoutFindings(facts: NodeFacts, held: boolean, about: NodeRef): AuditFinding[] {
-  if (!held) return []
+function nowayoutFindings(facts: NodeFacts, isDeviceOpen: boolean, scope: NodeRef): AuditFinding[] {
+  if (!isDeviceOpen) return []
   const { node, inside, journal } = facts
-  const stuck = inside?.devices.some(({ nowayout }) => nowayout === true) ?? journal?.softdog?.nowayout === true
+  const hasNowayout = inside?.devices.some(({ nowayout }) => nowayout === true) ?? journal?.softdog?.nowayout === true
   return [
-    ...(stuck
+    ...(hasNowayout
       ? [
-          finding(
+          createFinding(
             'nowayout',
             `The watchdog device on ${node} has nowayout set: once it is open it cannot be stopped.`,
             'Do not stop watchdog-mux on this node except to reboot. Remove nowayout from the kernel module options.',
-            about,
+            scope,
           ),
         ]
       : []),
@@ -145,13 +156,13 @@ function nowayoutFindings(facts: NodeFacts, held: boolean, about: NodeRef): Audi
 
 /** Reports all nodes that use softdog in a single finding, because most clusters use it everywhere. */
 export function softdogFindings({ cluster, nodes }: AuditedCluster): readonly AuditFinding[] {
-  const soft = nodes.filter(
+  const softdogNodes = nodes.filter(
     (facts) => facts.online !== false && isWatchdogDeviceOpen(facts) === true && usesSoftdog(facts) === true,
   )
-  if (soft.length === 0) return []
-  const names = list(soft.map(({ node }) => node))
+  if (softdogNodes.length === 0) return []
+  const names = formatList(softdogNodes.map(({ node }) => node))
   const remedy =
     'A power cycle can still recover a hung node. To use a hardware watchdog, set WATCHDOG_MODULE in /etc/default/pve-ha-manager.'
   const sentence = `The watchdog device on ${names} is softdog, which cannot reset a node whose kernel panics or hangs.`
-  return [finding('softdog', sentence, remedy, { cluster })]
+  return [createFinding('softdog', sentence, remedy, { cluster })]
 }

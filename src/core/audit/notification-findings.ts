@@ -1,5 +1,5 @@
-import { durationText } from '../phrase.ts'
-import { finding } from './finding.ts'
+import { formatDurationText } from '../format.ts'
+import { createFinding } from './finding.ts'
 import type { AlertingPath, AuditFinding } from './types.ts'
 
 const WEEK_MS = 7 * 86_400_000
@@ -17,7 +17,7 @@ export function notificationFindings(path: AlertingPath): readonly AuditFinding[
 function channelFindings({ channels: names }: AlertingPath): AuditFinding[] {
   if (names.length === 0) {
     return [
-      finding(
+      createFinding(
         'no-channel',
         'No notification channel is configured.',
         'Configure two channels of different kinds; see docs/alerting.md.',
@@ -26,14 +26,16 @@ function channelFindings({ channels: names }: AlertingPath): AuditFinding[] {
   }
   if (names.length > 1) return []
   const sentence = `Only one notification channel is configured: ${names[0]}.`
-  return [finding('one-channel', sentence, 'Add a second channel of a different kind, from a different provider.')]
+  return [
+    createFinding('one-channel', sentence, 'Add a second channel of a different kind, from a different provider.'),
+  ]
 }
 
 function externalMonitorFindings({ heartbeats, relay }: AlertingPath): AuditFinding[] {
   if (heartbeats.length > 0 || relay) return []
   const sentence = 'You will not be notified if the watchdog itself fails.'
   return [
-    finding(
+    createFinding(
       'nobody-outside',
       sentence,
       'Configure a heartbeat to an external service, or a second watchdog as a relay.',
@@ -44,21 +46,21 @@ function externalMonitorFindings({ heartbeats, relay }: AlertingPath): AuditFind
 function drillFindings({ drill, nowMs, channels: names }: AlertingPath): AuditFinding[] {
   if (drill === undefined || names.length === 0) return []
   const remedy = 'Run proxmox-watchdog alerts drill to test every channel.'
-  if (drill.lastOk === false) return [finding('drill-failed', 'The last alert delivery drill failed.', remedy)]
+  if (drill.lastOk === false) return [createFinding('drill-failed', 'The last alert delivery drill failed.', remedy)]
   if (drill.lastOkMs !== undefined && nowMs - drill.lastOkMs <= WEEK_MS) return []
   const sentence =
     drill.lastOkMs === undefined
       ? 'The notification channels have not been tested with a drill yet.'
-      : `The last successful drill was ${durationText(nowMs - drill.lastOkMs)} ago.`
-  return [finding('no-drill', sentence, remedy)]
+      : `The last successful drill was ${formatDurationText(nowMs - drill.lastOkMs)} ago.`
+  return [createFinding('no-drill', sentence, remedy)]
 }
 
 function localMachineFindings({ fping, stateDirectory, stateOnTmpfs, image, openApi }: AlertingPath): AuditFinding[] {
   return [
-    ...(fping ? [] : [finding('fping-missing', 'fping is not installed on this machine.', 'apt install fping')]),
+    ...(fping ? [] : [createFinding('fping-missing', 'fping is not installed on this machine.', 'apt install fping')]),
     ...(stateOnTmpfs
       ? [
-          finding(
+          createFinding(
             'state-on-tmpfs',
             `${stateDirectory} is on tmpfs and does not survive a reboot of this machine.`,
             'Move stateDirectory to persistent storage.',
@@ -68,7 +70,7 @@ function localMachineFindings({ fping, stateDirectory, stateOnTmpfs, image, open
     ...(image === undefined || image.pinned
       ? []
       : [
-          finding(
+          createFinding(
             'image-unpinned',
             `The container image ${image.reference} is not pinned by its digest.`,
             'Refer to it as image@sha256:...',
@@ -77,7 +79,7 @@ function localMachineFindings({ fping, stateDirectory, stateOnTmpfs, image, open
     ...(openApi === undefined
       ? []
       : [
-          finding(
+          createFinding(
             'api-open',
             `Anyone who can reach ${openApi.where} can read ${openApi.withPage ? 'the web page, ' : ''}the API and the metrics without a login.`,
             'Set `http: { read: login }`, and give Prometheus a token from `tokens add`.',

@@ -1,20 +1,20 @@
-import { list } from '../phrase.ts'
-import { finding } from './finding.ts'
+import { formatList } from '../format.ts'
+import { createFinding } from './finding.ts'
 import type { AlertingDependency, AlertingPath, AuditedCluster, AuditFinding, AuditInput } from './types.ts'
 
 type AddressOwner = { readonly cluster: string; readonly words: string; readonly node: string }
 
 /** Finds single points of failure that could prevent a person from being notified when a host goes down. */
 export function alertingPathFindings({ clusters, path }: AuditInput): readonly AuditFinding[] {
-  const places = new Map(clusters.flatMap((each) => [...addressOwnersOf(each)]))
-  return [...runsOnClusterFindings(path, places), ...dependencyFindings(path, places)]
+  const owners = new Map(clusters.flatMap((cluster) => [...buildAddressOwnerMap(cluster)]))
+  return [...runsOnClusterFindings(path, owners), ...dependencyFindings(path, owners)]
 }
 
 /**
  * Maps each normalized address to its guest or node. Guests report their addresses, and those of nodes come from
  * corosync.
  */
-function addressOwnersOf({ cluster, model }: AuditedCluster): ReadonlyMap<string, AddressOwner> {
+function buildAddressOwnerMap({ cluster, model }: AuditedCluster): ReadonlyMap<string, AddressOwner> {
   const guests = (model?.guests ?? []).flatMap(({ addresses, vmid, name, node }) =>
     addresses.map((address): [string, AddressOwner] => [
       normalizeAddress(address),
@@ -31,18 +31,24 @@ function normalizeAddress(address: string): string {
   return address.toLowerCase().replace(/[/%].*$/, '')
 }
 
-function runsOnClusterFindings(path: AlertingPath, places: ReadonlyMap<string, AddressOwner>): AuditFinding[] {
-  const place = path.ownAddresses
-    .map((address) => places.get(normalizeAddress(address)))
-    .find((each) => each !== undefined)
-  if (place === undefined) return []
-  const noticed = path.heartbeats.length > 0 || path.relay
-  const sentence = `The watchdog runs on ${place.words}, inside the cluster that it monitors.`
-  const remedy = noticed
+function runsOnClusterFindings(path: AlertingPath, owners: ReadonlyMap<string, AddressOwner>): AuditFinding[] {
+  const owner = path.ownAddresses
+    .map((address) => owners.get(normalizeAddress(address)))
+    .find((candidate) => candidate !== undefined)
+  if (owner === undefined) return []
+  const hasExternalMonitor = path.heartbeats.length > 0 || path.relay
+  const sentence = `The watchdog runs on ${owner.words}, inside the cluster that it monitors.`
+  const remedy = hasExternalMonitor
     ? 'Consider moving it to a small separate machine. Until then, its heartbeat or relay will alert you if it fails.'
     : 'Move it to a small separate machine, or at least configure a heartbeat or a second watchdog as a relay.'
-  const { cluster, node } = place
-  return [finding('runs-on-cluster', sentence, remedy, { cluster, node, ...(noticed ? {} : { severity: 'critical' }) })]
+  const { cluster, node } = owner
+  return [
+    createFinding('runs-on-cluster', sentence, remedy, {
+      cluster,
+      node,
+      ...(hasExternalMonitor ? {} : { severity: 'critical' }),
+    }),
+  ]
 }
 
 const REMEDIES: Readonly<Record<AlertingDependency['what'], string>> = {
@@ -62,32 +68,35 @@ const DEPENDENCY_NAMES: Readonly<Record<AlertingDependency['what'], string>> = {
   heartbeat: 'The heartbeat',
 }
 
-function dependencyFindings(path: AlertingPath, places: ReadonlyMap<string, AddressOwner>): AuditFinding[] {
-  const there = path.relied.flatMap((relied) => {
-    const place = relied.addresses
-      .map((address) => places.get(normalizeAddress(address)))
-      .find((each) => each !== undefined)
-    return place === undefined ? [] : [{ relied, place }]
+function dependencyFindings(path: AlertingPath, owners: ReadonlyMap<string, AddressOwner>): AuditFinding[] {
+  const hostedDependencies = path.relied.flatMap((relied) => {
+    const owner = relied.addresses
+      .map((address) => owners.get(normalizeAddress(address)))
+      .find((candidate) => candidate !== undefined)
+    return owner === undefined ? [] : [{ relied, place: owner }]
   })
-  const servers = path.relied.filter(({ what }) => what === 'name-server').length
-  const findings = there.flatMap(({ relied, place }): AuditFinding[] => {
+  const nameServerCount = path.relied.filter(({ what }) => what === 'name-server').length
+  const findings = hostedDependencies.flatMap(({ relied, place: owner }): AuditFinding[] => {
     const { what, name } = relied
-    const sentence = `${DEPENDENCY_NAMES[what]} ${name} depends on ${place.words} in cluster ${place.cluster}.`
-    const about = { cluster: place.cluster, node: place.node }
-    if (what === 'power-device') return [finding('power-device-on-cluster', sentence, REMEDIES[what], about)]
-    if (what === 'gateway') return [finding('gateway-on-cluster', sentence, REMEDIES[what], about)]
-    if (what !== 'name-server') return [finding('channel-on-cluster', sentence, REMEDIES[what], about)]
+    const sentence = `${DEPENDENCY_NAMES[what]} ${name} depends on ${owner.words} in cluster ${owner.cluster}.`
+    const scope = { cluster: owner.cluster, node: owner.node }
+    if (what === 'power-device') return [createFinding('power-device-on-cluster', sentence, REMEDIES[what], scope)]
+    if (what === 'gateway') return [createFinding('gateway-on-cluster', sentence, REMEDIES[what], scope)]
+    if (what !== 'name-server') return [createFinding('channel-on-cluster', sentence, REMEDIES[what], scope)]
     // With another name server outside the cluster, names still resolve, only more slowly.
-    const others = servers > there.filter((each) => each.relied.what === 'name-server').length
+    const hasExternalNameServer =
+      nameServerCount > hostedDependencies.filter((candidate) => candidate.relied.what === 'name-server').length
     return [
-      finding('name-server-on-cluster', sentence, REMEDIES[what], {
-        ...about,
-        ...(others ? { severity: 'info' as const } : {}),
+      createFinding('name-server-on-cluster', sentence, REMEDIES[what], {
+        ...scope,
+        ...(hasExternalNameServer ? { severity: 'info' as const } : {}),
       }),
     ]
   })
-  const lost = there.filter(({ relied }) => relied.what === 'channel').map(({ relied }) => relied.name)
-  if (path.channels.length === 0 || !path.channels.every((name) => lost.includes(name))) return findings
-  const sentence = `Every notification channel (${list(path.channels)}) depends on the monitored cluster.`
-  return [...findings, finding('all-channels-on-cluster', sentence, REMEDIES.channel)]
+  const hostedChannels = hostedDependencies
+    .filter(({ relied }) => relied.what === 'channel')
+    .map(({ relied }) => relied.name)
+  if (path.channels.length === 0 || !path.channels.every((name) => hostedChannels.includes(name))) return findings
+  const sentence = `Every notification channel (${formatList(path.channels)}) depends on the monitored cluster.`
+  return [...findings, createFinding('all-channels-on-cluster', sentence, REMEDIES.channel)]
 }

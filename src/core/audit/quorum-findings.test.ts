@@ -1,6 +1,6 @@
 import { expect, it } from 'vitest'
 import { buildClusterModel } from '../cluster/model.ts'
-import { buildClusterViews, NOW, read } from '../cluster/testing/lab.ts'
+import { buildClusterViews, NOW, timedReading } from '../cluster/testing/lab.ts'
 import { quorumFindings } from './quorum-findings.ts'
 import type { NodeFacts } from './types.ts'
 
@@ -11,7 +11,7 @@ it.each([
   const votes = [3, 1, 1].map((votes, index) => ({ node: `pve${index + 1}`, nodeId: index + 1, votes }))
   const findings = quorumFindings({
     cluster: 'home',
-    model: buildClusterModel(buildClusterViews({ view: { votes: read(votes, 5, NOW) } }), NOW),
+    model: buildClusterModel(buildClusterViews({ view: { votes: timedReading(votes, 5, NOW) } }), NOW),
     nodes: votes.map(
       ({ node }) => ({ node, master: false, lrm: { state: 'active', watchdog: 'active' } }) as NodeFacts,
     ),

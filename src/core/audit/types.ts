@@ -1,11 +1,11 @@
 import type { ClusterModel, GuestModel } from '../cluster/model-types.ts'
-import type { Lrm } from '../cluster/types.ts'
+import type { LrmStatus } from '../cluster/types.ts'
 import type { Diagnosis } from '../guests/diagnosis.ts'
 import type { NodeWatchdogFacts } from '../node-watchdog/inspection.ts'
-import type { FailoverFacts } from '../placement/site.ts'
+import type { FailoverFacts } from '../placement/failover-context.ts'
 import type { DisarmRow } from '../state/features/disarm.ts'
 import type { ProxmoxFeature } from './access/features.ts'
-import type { Permissions } from './access/missing.ts'
+import type { Permissions } from './access/privileges.ts'
 import type { AuditCode, FindingSeverity } from './codes.ts'
 import type { WatchdogMuxJournalState } from './mux-journal.ts'
 
@@ -25,14 +25,14 @@ export type AuditFinding = {
 export type NodeFacts = {
   readonly node: string
   readonly online?: boolean
-  readonly lrm?: Lrm
+  readonly lrm?: LrmStatus
   /** True if the node is the current HA manager. */
   readonly master: boolean
   readonly journal?: WatchdogMuxJournalState
   /** The reason why the journal could not be read. */
-  readonly journalTrouble?: string
+  readonly journalError?: string
   readonly inside?: NodeWatchdogFacts
-  readonly insideTrouble?: string
+  readonly inspectionError?: string
 }
 
 export type AuditedEndpoint = {

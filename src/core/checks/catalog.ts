@@ -1,34 +1,40 @@
-import type { AlertDefinition, CheckAlertName } from '../alert-catalog/own-types.ts'
+import type { AlertDefinition, CheckAlertName } from '../alert-catalog/built-in-types.ts'
 import { type BuiltInAlertName, WATCHDOG_ALERTS } from '../alert-catalog/table.ts'
 import type { Labels } from '../alert-catalog/types.ts'
 import * as declared from './all.ts'
-import { blindSpotCheck } from './frame/blind-spots.ts'
+import { createBlindSpotCheck } from './frame/blind-spots.ts'
 import { type AnyCheck, CHECK_AREAS, type CheckAlert, type CheckContext, type SourceKind } from './frame/check.ts'
-import { alertsOf } from './frame/judge.ts'
-import { subjectLabels, summaryOf } from './frame/labels.ts'
+import { listCheckAlerts } from './frame/evaluate.ts'
+import { formatCheckAlertSummary, subjectLabels } from './frame/labels.ts'
 
-function checksOf(kind: SourceKind): readonly AnyCheck[] {
+function listChecksByKind(kind: SourceKind): readonly AnyCheck[] {
   const checks = Object.values<AnyCheck>(declared)
     .filter(({ source = 'cluster' }) => source === kind)
     .sort((a, b) => CHECK_AREAS.indexOf(a.area) - CHECK_AREAS.indexOf(b.area) || (a.name < b.name ? -1 : 1))
-  return [...checks, blindSpotCheck(kind, checks)]
+  return [...checks, createBlindSpotCheck(kind, checks)]
 }
 
 /** The checks of each kind of source, in the order in which they are shown. */
-export const CHECKS = { cluster: checksOf('cluster'), 'backup-server': checksOf('backup-server') } as const
+export const CHECKS = {
+  cluster: listChecksByKind('cluster'),
+  'backup-server': listChecksByKind('backup-server'),
+} as const
 
 export const ALL_CHECKS: readonly AnyCheck[] = Object.values(CHECKS).flat()
 
 /** Returns the items that the checks declare, without duplicates. */
-export function declaredBy<T>(checks: readonly AnyCheck[], items: (check: AnyCheck) => readonly T[] | undefined): T[] {
-  return [...new Set(checks.flatMap((check) => items(check) ?? []))]
+export function collectDeclarations<T>(
+  checks: readonly AnyCheck[],
+  getItems: (check: AnyCheck) => readonly T[] | undefined,
+): T[] {
+  return [...new Set(checks.flatMap((check) => getItems(check) ?? []))]
 }
 
 export type DeclaredAlert = CheckAlert<CheckContext> & { readonly source: SourceKind }
 
 export const CHECK_ALERTS: ReadonlyMap<string, DeclaredAlert> = new Map(
   ALL_CHECKS.flatMap((check) =>
-    alertsOf(check).map(([name, alert]) => [name, { ...alert, source: check.source ?? 'cluster' }] as const),
+    listCheckAlerts(check).map(([name, alert]) => [name, { ...alert, source: check.source ?? 'cluster' }] as const),
   ),
 )
 
@@ -47,7 +53,7 @@ export const BUILT_IN_ALERTS: typeof WATCHDOG_ALERTS & Readonly<Record<CheckAler
   ),
 }
 
-export function alertDefinitionOf(name: string): AlertDefinition | undefined {
+export function findAlertDefinition(name: string): AlertDefinition | undefined {
   return Object.hasOwn(BUILT_IN_ALERTS, name) ? BUILT_IN_ALERTS[name as BuiltInAlertName] : undefined
 }
 
@@ -59,5 +65,5 @@ export function checkAlertLabels(name: string, subject: string): Labels {
 
 export function checkAlertSummary(name: string, subject: string, description: string): string {
   const alert = CHECK_ALERTS.get(name)
-  return alert === undefined ? name : summaryOf(alert, alert.source, subject, description)
+  return alert === undefined ? name : formatCheckAlertSummary(alert, alert.source, subject, description)
 }

@@ -1,22 +1,9 @@
 import { describe, expect, it } from 'vitest'
 import type { ExternalFacts } from '../cluster/external-facts.ts'
 import {
-  ago,
-  config,
-  guest,
-  job,
-  NOW,
-  NOW_S,
-  nodeStatus,
-  read,
-  storage,
-  type TestClusterSpec,
-  task,
-} from '../cluster/testing/lab.ts'
-import { activeAlertKeys, findingsIn } from '../cluster/testing/scene.ts'
-import {
   allNodesIsolated,
   allViewsStale,
+  buildRebootVerdict,
   failedBackupTask,
   fiveNodes,
   onbootConfigs,
@@ -24,22 +11,37 @@ import {
   pve3Isolated,
   pve5Dead,
   stoppedGuest,
-  verdict,
-} from '../cluster/testing/situations.ts'
-import type { ApiFailure, Backups, Certificate, Updates } from '../cluster/types.ts'
+} from '../cluster/testing/fixtures.ts'
+import {
+  ago,
+  buildGuestConfig,
+  buildReplicationJob,
+  guest,
+  NOW,
+  NOW_S,
+  nodeStatus,
+  storage,
+  type TestClusterSpec,
+  task,
+  timedReading,
+} from '../cluster/testing/lab.ts'
+import { activeAlertKeys, evaluateClusterFindings } from '../cluster/testing/run-checks.ts'
+import type { ApiFailure, BackupSettings, Certificate, NodeUpdates } from '../cluster/types.ts'
 import type { QDevice } from '../state/features/update-observation.ts'
 
-const backups = (...ids: number[]): Backups => ({
+const backups = (...ids: number[]): BackupSettings => ({
   jobs: [{ id: 'b', enabled: true }],
   notBackedUp: ids.map((vmid) => ({ id: `qemu/${vmid}`, vmid, name: `g${vmid}` })),
 })
-const updates = (more: Partial<Updates>): TestClusterSpec => ({ view: { updates: read({ pending: [], ...more }) } })
+const updates = (more: Partial<NodeUpdates>): TestClusterSpec => ({
+  view: { updates: timedReading({ pending: [], ...more }) },
+})
 const certificates = (days: number): TestClusterSpec => {
   const certificate: Certificate = { file: 'pve-ssl.pem', notAfterS: NOW_S + days * 86_400 }
-  return { view: { certificates: read([certificate]) } }
+  return { view: { certificates: timedReading([certificate]) } }
 }
 const qdevice = (state: QDevice['state']): TestClusterSpec => ({
-  view: { qdevice: read({ state, words: `${state}, last poll x` }) },
+  view: { qdevice: timedReading({ state, words: `${state}, last poll x` }) },
 })
 const error = (code: ApiFailure) => ({ errors: { tasks: { at: NOW, code, sentence: 'Refused.' } } })
 type Case = [string, TestClusterSpec, string[], ExternalFacts?]
@@ -88,7 +90,11 @@ describe('cluster conditions', () => {
     ],
     ['a QDevice that is healthy', { nodes: fiveNodes, ...qdevice('connected') }, []],
     ['a guest that should run', { guests: [stoppedGuest], configs: onbootConfigs }, ['PveGuestDown home/qemu/100']],
-    ['a guest that need not run', { guests: [stoppedGuest], configs: { 'qemu/100': config({ onboot: false }) } }, []],
+    [
+      'a guest that need not run',
+      { guests: [stoppedGuest], configs: { 'qemu/100': buildGuestConfig({ onboot: false }) } },
+      [],
+    ],
     ['a guest of which that is not known', { guests: [stoppedGuest] }, []],
     ['a template', { guests: [{ ...stoppedGuest, template: true }], configs: onbootConfigs }, []],
     ['a full storage', { storages: [storage('pve1', 'local', { usedBytes: 91 })] }, ['PveStorageFull home/pve1/local']],
@@ -123,7 +129,7 @@ describe('cluster conditions', () => {
     ['a backup that runs', { guests: [guest(100, 'pve1')], tasks: [task('vzdump', 'pve1', '100')] }, []],
     [
       'a guest in no job',
-      { guests: [guest(100, 'pve1'), guest(101, 'pve1')], view: { backups: read(backups(101)) } },
+      { guests: [guest(100, 'pve1'), guest(101, 'pve1')], view: { backups: timedReading(backups(101)) } },
       ['PveGuestNotBackedUp home/qemu/101'],
     ],
     [
@@ -131,7 +137,7 @@ describe('cluster conditions', () => {
       {
         guests: [guest(100, 'pve1'), guest(101, 'pve1')],
         view: {
-          backups: read({
+          backups: timedReading({
             jobs: [
               { id: 'a', enabled: true, vmids: [100] },
               { id: 'b', enabled: false, vmids: [101] },
@@ -147,7 +153,7 @@ describe('cluster conditions', () => {
       {
         guests: [guest(100, 'pve1')],
         view: {
-          backups: read({
+          backups: timedReading({
             jobs: [
               { id: 'a', enabled: true, pool: 'web' },
               { id: 'b', enabled: false },
@@ -160,57 +166,77 @@ describe('cluster conditions', () => {
     ],
     [
       'no job at all, once',
-      { guests: [guest(100, 'pve1'), guest(101, 'pve1')], view: { backups: read({ ...backups(100, 101), jobs: [] }) } },
+      {
+        guests: [guest(100, 'pve1'), guest(101, 'pve1')],
+        view: { backups: timedReading({ ...backups(100, 101), jobs: [] }) },
+      },
       ['PveGuestNotBackedUp home'],
     ],
     [
       'a template in no job',
-      { guests: [guest(100, 'pve1', { template: true })], view: { backups: read(backups(100)) } },
+      { guests: [guest(100, 'pve1', { template: true })], view: { backups: timedReading(backups(100)) } },
       [],
     ],
-    ['a replication that is healthy', { replication: [job('100-0', 'pve1')] }, []],
+    ['a replication that is healthy', { replication: [buildReplicationJob('100-0', 'pve1')] }, []],
     [
       'a replication that fails',
-      { replication: [job('100-0', 'pve1', { failures: 2, error: 'no route' })] },
+      { replication: [buildReplicationJob('100-0', 'pve1', { failures: 2, error: 'no route' })] },
       ['PveReplicationFailed home/100-0'],
     ],
     [
       'a replication that is overdue',
-      { replication: [job('100-0', 'pve1', { lastSyncS: NOW_S - 4000 })] },
+      { replication: [buildReplicationJob('100-0', 'pve1', { lastSyncS: NOW_S - 4000 })] },
       ['PveReplicationStale home/100-0'],
     ],
     [
       'a replication that somebody disabled while it failed',
       {
-        replication: [job('100-0', 'pve1', { lastSyncS: NOW_S - 400_000, failures: 3, error: 'x', idle: 'disabled' })],
+        replication: [
+          buildReplicationJob('100-0', 'pve1', {
+            lastSyncS: NOW_S - 400_000,
+            failures: 3,
+            error: 'x',
+            idle: 'disabled',
+          }),
+        ],
       },
       [],
     ],
     [
       'a replication to a node in maintenance',
       {
-        replication: [job('100-0', 'pve1', { lastSyncS: NOW_S - 400_000, failures: 3, error: 'no route' })],
+        replication: [
+          buildReplicationJob('100-0', 'pve1', { lastSyncS: NOW_S - 400_000, failures: 3, error: 'no route' }),
+        ],
         ha: { nodeStates: { pve2: 'maintenance' } },
       },
       [],
     ],
     [
       'a replication to a node that is in our own maintenance',
-      { replication: [job('100-0', 'pve1', { lastSyncS: NOW_S - 400_000, failures: 3, error: 'no route' })] },
+      {
+        replication: [
+          buildReplicationJob('100-0', 'pve1', { lastSyncS: NOW_S - 400_000, failures: 3, error: 'no route' }),
+        ],
+      },
       [],
       { nodesExpectedDown: ['pve2'] },
     ],
     [
       'a daily one of yesterday',
-      { replication: [job('100-0', 'pve1', { lastSyncS: NOW_S - 100_000, schedule: '22:00' })] },
+      { replication: [buildReplicationJob('100-0', 'pve1', { lastSyncS: NOW_S - 100_000, schedule: '22:00' })] },
       [],
     ],
     [
       'one that never ran and should have',
-      { replication: [job('100-0', 'pve1', { lastSyncS: 0, nextSyncS: NOW_S - 1000 })] },
+      { replication: [buildReplicationJob('100-0', 'pve1', { lastSyncS: 0, nextSyncS: NOW_S - 1000 })] },
       ['PveReplicationStale home/100-0'],
     ],
-    ['one that is new', { replication: [job('100-0', 'pve1', { lastSyncS: 0, nextSyncS: NOW_S + 60 })] }, []],
+    [
+      'one that is new',
+      { replication: [buildReplicationJob('100-0', 'pve1', { lastSyncS: 0, nextSyncS: NOW_S + 60 })] },
+      [],
+    ],
     ['a stuck lock', { guests: [guest(100, 'pve1', { lock: 'backup' })] }, ['PveGuestLockStuck home/qemu/100']],
     ['a lock with its task', { guests: [guest(100, 'pve1', { lock: 'backup' })], tasks: [task('vzdump', 'pve1')] }, []],
     ['a guest that sleeps on disk', { guests: [guest(100, 'pve1', { lock: 'suspended', status: 'stopped' })] }, []],
@@ -238,22 +264,22 @@ describe('cluster conditions', () => {
     ['a kernel of somebody else', updates({ runningKernel: '7.0.0-custom', newestKernel: '6.8.2-1-pve' }), []],
     [
       'updates',
-      { specs: { pve1: { view: { updates: read({ pending: [{ package: 'a', to: '2' }] }) } } } },
+      { specs: { pve1: { view: { updates: timedReading({ pending: [{ package: 'a', to: '2' }] }) } } } },
       ['PveUpdatesPending home/pve1'],
     ],
     ['updates that may not be read', updates({ pendingUnknown: true }), []],
     [
       'a clock that is off',
-      { specs: { pve2: { view: { own: read(nodeStatus({ clockS: NOW_S + 9 })) } } } },
+      { specs: { pve2: { view: { own: timedReading(nodeStatus({ clockS: NOW_S + 9 })) } } } },
       ['PveTimeSkew home/pve2'],
     ],
-    ['all clocks off alike: ours is wrong', { view: { own: read(nodeStatus({ clockS: NOW_S + 90 })) } }, []],
+    ['all clocks off alike: ours is wrong', { view: { own: timedReading(nodeStatus({ clockS: NOW_S + 90 })) } }, []],
     [
       'a clock of two',
       {
         nodes: ['pve1', 'pve2'],
         ...qdevice('connected'),
-        specs: { pve2: { view: { own: read(nodeStatus({ clockS: NOW_S - 9 })) } } },
+        specs: { pve2: { view: { own: timedReading(nodeStatus({ clockS: NOW_S - 9 })) } } },
       },
       ['PveTimeSkew home/pve2'],
     ],
@@ -262,19 +288,29 @@ describe('cluster conditions', () => {
     ['a token without a privilege', { specs: { pve1: { view: error('forbidden') } } }, ['PveApiUnreadable home/pve1']],
     ['a node that is slow', { specs: { pve1: { view: error('timeout') } } }, []],
     ['something that is not there', { specs: { pve1: { view: error('not-supported') } } }, []],
-    ['a countdown', {}, ['PveFenceCountdown home/pve1'], { fences: { pve1: { at: ago(30), sentence: 'soon' } } }],
-    ['a countdown that is past', {}, [], { fences: { pve1: { at: ago(300), sentence: 'soon' } } }],
+    [
+      'a countdown',
+      {},
+      ['PveFenceCountdown home/pve1'],
+      { imminentFences: { pve1: { at: ago(30), sentence: 'soon' } } },
+    ],
+    ['a countdown that is past', {}, [], { imminentFences: { pve1: { at: ago(300), sentence: 'soon' } } }],
     [
       'a reboot',
       {},
       ['PveNodeRebooted home/pve1'],
-      { reboots: { pve1: { at: ago(60), verdict: verdict('quorum-loss-fence') } } },
+      { reboots: { pve1: { at: ago(60), verdict: buildRebootVerdict('quorum-loss-fence') } } },
     ],
-    ['a reboot on order', {}, [], { reboots: { pve1: { at: ago(60), verdict: verdict('clean-reboot') } } }],
-    ['a reboot of our own', {}, [], { reboots: { pve1: { at: ago(60), verdict: verdict('own-cycle') } } }],
-    ['a reboot that is no news', {}, [], { reboots: { pve1: { at: ago(4000), verdict: verdict('panic') } } }],
+    ['a reboot on order', {}, [], { reboots: { pve1: { at: ago(60), verdict: buildRebootVerdict('clean-reboot') } } }],
+    ['a reboot of our own', {}, [], { reboots: { pve1: { at: ago(60), verdict: buildRebootVerdict('own-cycle') } } }],
+    [
+      'a reboot that is no news',
+      {},
+      [],
+      { reboots: { pve1: { at: ago(4000), verdict: buildRebootVerdict('panic') } } },
+    ],
   ])('the expected cluster alerts are raised: %s', (_, spec, expected, clues = {}) => {
-    expect(activeAlertKeys(findingsIn(spec, [], clues)).sort()).toEqual(expected.toSorted())
+    expect(activeAlertKeys(evaluateClusterFindings(spec, [], clues)).sort()).toEqual(expected.toSorted())
   })
 })
 
@@ -295,7 +331,7 @@ describe('a guest managed by HA', () => {
     'a stopped guest in HA state %s with the requested state %s is down only if it should run',
     (state, requestState, down) => {
       const names = activeAlertKeys(
-        findingsIn({ guests: [stoppedGuest], configs: onbootConfigs, ha: ha(state, requestState) }),
+        evaluateClusterFindings({ guests: [stoppedGuest], configs: onbootConfigs, ha: ha(state, requestState) }),
       )
       expect(names.includes('PveGuestDown home/qemu/100')).toBe(down)
     },
@@ -304,10 +340,10 @@ describe('a guest managed by HA', () => {
   it('a stopped HA guest is reported as down even without onboot', () => {
     const spec = {
       guests: [stoppedGuest],
-      configs: { 'qemu/100': config({ onboot: false }) },
+      configs: { 'qemu/100': buildGuestConfig({ onboot: false }) },
       ha: ha('started', 'started'),
     }
-    expect(activeAlertKeys(findingsIn(spec))).toEqual(['PveGuestDown home/qemu/100'])
+    expect(activeAlertKeys(evaluateClusterFindings(spec))).toEqual(['PveGuestDown home/qemu/100'])
   })
 })
 
@@ -320,14 +356,18 @@ describe('tags that silence', () => {
     [['no', 'alert'], false],
     [[], false],
   ])('the tags %j silence a guest only if they include a silencing tag', (tags, silenced) => {
-    const names = activeAlertKeys(findingsIn({ guests: [{ ...stoppedGuest, tags }], configs: onbootConfigs }))
+    const names = activeAlertKeys(
+      evaluateClusterFindings({ guests: [{ ...stoppedGuest, tags }], configs: onbootConfigs }),
+    )
     expect(names.includes('PveGuestDown home/qemu/100')).toBe(!silenced)
   })
 })
 
 describe('alert descriptions', () => {
   it('alert descriptions name the subject, the problem and the remaining margin', () => {
-    const said = Object.fromEntries(findingsIn({ specs: pve3Isolated }).map(({ name, sentence }) => [name, sentence]))
+    const said = Object.fromEntries(
+      evaluateClusterFindings({ specs: pve3Isolated }).map(({ name, sentence }) => [name, sentence]),
+    )
     expect(said.PveQuorumLost).toBe(
       'pve3 has lost quorum: it cannot see any other nodes. If HA is active on this node, its watchdog will reset it.',
     )

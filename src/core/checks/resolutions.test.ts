@@ -2,39 +2,39 @@ import fc from 'fast-check'
 import { describe, expect, it } from 'vitest'
 import type { ExternalFacts } from '../cluster/external-facts.ts'
 import {
-  ago,
-  buildClusterViews,
-  config,
-  guest,
-  haStatus,
-  job,
-  lrm,
-  NOW_S,
-  nodeStatus,
-  read,
-  storage,
-  type TestClusterSpec,
-  task,
-} from '../cluster/testing/lab.ts'
-import {
-  activeAlertKeys,
-  clearedAlertKeys,
-  evaluateClusterRules,
-  findingsIn,
-  open,
-  ruleContextOf,
-} from '../cluster/testing/scene.ts'
-import {
   allNodesIsolated,
   allViewsStale,
+  buildRebootVerdict,
   failedBackupTask,
   fiveNodes,
   onbootConfigs,
   pve3Dead,
   pve5Dead,
   stoppedGuest,
-  verdict,
-} from '../cluster/testing/situations.ts'
+} from '../cluster/testing/fixtures.ts'
+import {
+  ago,
+  buildClusterViews,
+  buildGuestConfig,
+  buildReplicationJob,
+  guest,
+  haStatus,
+  lrm,
+  NOW_S,
+  nodeStatus,
+  storage,
+  type TestClusterSpec,
+  task,
+  timedReading,
+} from '../cluster/testing/lab.ts'
+import {
+  activeAlertKeys,
+  buildClusterFacts,
+  buildOpenAlert,
+  clearedAlertKeys,
+  evaluateClusterFindings,
+  evaluateClusterRules,
+} from '../cluster/testing/run-checks.ts'
 import type { GuestRow, TaskLog } from '../cluster/types.ts'
 import { CHECK_ALERTS } from './catalog.ts'
 
@@ -42,7 +42,7 @@ type Case = [string, TestClusterSpec, string[], ExternalFacts?]
 
 describe('suppression of expected conditions', () => {
   const down = { guests: [stoppedGuest], configs: onbootConfigs }
-  const booting = { specs: { pve1: { view: { own: read(nodeStatus({ uptimeS: 60 })) } } } }
+  const booting = { specs: { pve1: { view: { own: timedReading(nodeStatus({ uptimeS: 60 })) } } } }
   const quiet: Case[] = [
     ['a backup in mode stop', { ...down, tasks: [task('vzdump', 'pve1', '100')] }, []],
     ['a backup of several guests of the node', { ...down, tasks: [task('vzdump', 'pve1')] }, []],
@@ -56,34 +56,36 @@ describe('suppression of expected conditions', () => {
     ['maintenance of ours', down, [], { nodesExpectedDown: ['pve1'] }],
   ]
   it.each<Case>(quiet)('%s raises no alert', (_, spec, _expected, clues = {}) => {
-    expect(activeAlertKeys(findingsIn(spec, [], clues))).toEqual([])
+    expect(activeAlertKeys(evaluateClusterFindings(spec, [], clues))).toEqual([])
   })
 
   it.each<Case>(quiet)('%s resets a pending alert and leaves a firing one alone', (_, spec, _expected, clues = {}) => {
-    expect(clearedAlertKeys(findingsIn(spec, [open('PveGuestDown', 'home/qemu/100', false)], clues))).toEqual([
-      'PveGuestDown home/qemu/100',
-    ])
-    expect(findingsIn(spec, [open('PveGuestDown', 'home/qemu/100', true)], clues)).toEqual([])
+    expect(
+      clearedAlertKeys(evaluateClusterFindings(spec, [buildOpenAlert('PveGuestDown', 'home/qemu/100', false)], clues)),
+    ).toEqual(['PveGuestDown home/qemu/100'])
+    expect(evaluateClusterFindings(spec, [buildOpenAlert('PveGuestDown', 'home/qemu/100', true)], clues)).toEqual([])
   })
 
   it('a backup of another guest does not suppress the alert for a stopped guest', () => {
-    expect(activeAlertKeys(findingsIn({ ...down, tasks: [task('vzdump', 'pve1', '101')] }))).toEqual([
+    expect(activeAlertKeys(evaluateClusterFindings({ ...down, tasks: [task('vzdump', 'pve1', '101')] }))).toEqual([
       'PveGuestDown home/qemu/100',
     ])
   })
 
   it('a node that is rebooted on purpose is not reported for ten minutes', () => {
-    const going = ruleContextOf(buildClusterViews({ nodes: fiveNodes, tasks: [task('stopall', 'pve5')] }))
+    const going = buildClusterFacts(buildClusterViews({ nodes: fiveNodes, tasks: [task('stopall', 'pve5')] }))
     const gone = buildClusterViews({ nodes: fiveNodes, specs: pve5Dead })
-    const context = ruleContextOf(gone, {}, { stops: going.stops })
+    const context = buildClusterFacts(gone, {}, { stops: going.stops })
     expect(activeAlertKeys(evaluateClusterRules(context, []).findings)).not.toContain('PveNodeOffline home/pve5')
-    const late = ruleContextOf(gone, {}, { stops: { pve5: { kind: 'rebooting', at: ago(601), gone: true } } })
+    const late = buildClusterFacts(gone, {}, { stops: { pve5: { kind: 'rebooting', at: ago(601), gone: true } } })
     expect(activeAlertKeys(evaluateClusterRules(late, []).findings)).toContain('PveNodeOffline home/pve5')
   })
 
   it('a node in maintenance is not reported as offline', () => {
     expect(
-      activeAlertKeys(findingsIn({ nodes: fiveNodes, specs: pve5Dead }, [], { nodesExpectedDown: ['pve5'] })),
+      activeAlertKeys(
+        evaluateClusterFindings({ nodes: fiveNodes, specs: pve5Dead }, [], { nodesExpectedDown: ['pve5'] }),
+      ),
     ).toEqual(['PveVotesMissing home'])
   })
 })
@@ -95,7 +97,11 @@ describe('stale data', () => {
     ['no quorum', { specs: allNodesIsolated, guests, configs: onbootConfigs }],
     [
       'old rows',
-      { guests, configs: onbootConfigs, view: { resources: undefined, tasks: undefined, ha: read(haStatus([]), 500) } },
+      {
+        guests,
+        configs: onbootConfigs,
+        view: { resources: undefined, tasks: undefined, ha: timedReading(haStatus([]), 500) },
+      },
     ],
   ])('alerts neither fire nor resolve without fresh data: %s', (_, spec) => {
     const opened = [
@@ -104,9 +110,9 @@ describe('stale data', () => {
       'PveHaError home/qemu/100',
       'PveStorageFull home/nfs',
     ]
-    const findings = findingsIn(
+    const findings = evaluateClusterFindings(
       spec,
-      opened.map((each) => open(...(each.split(' ') as [string, string]))),
+      opened.map((each) => buildOpenAlert(...(each.split(' ') as [string, string]))),
     )
     for (const each of opened) {
       expect(activeAlertKeys(findings)).not.toContain(each)
@@ -115,22 +121,24 @@ describe('stale data', () => {
   })
 
   it('a backup alert keeps firing after the task drops off the list', () => {
-    expect(findingsIn({ guests: [guest(100, 'pve1')] }, [open('PveBackupFailed', 'home/qemu/100')])).toEqual([])
+    expect(
+      evaluateClusterFindings({ guests: [guest(100, 'pve1')] }, [buildOpenAlert('PveBackupFailed', 'home/qemu/100')]),
+    ).toEqual([])
   })
 
   it('a guest on an offline node counts as neither down nor healthy', () => {
     const spec = { nodes: fiveNodes, specs: pve5Dead, guests: [guest(100, 'pve5')], configs: onbootConfigs }
-    const findings = findingsIn(spec, [open('PveGuestDown', 'home/qemu/100')])
+    const findings = evaluateClusterFindings(spec, [buildOpenAlert('PveGuestDown', 'home/qemu/100')])
     expect([...activeAlertKeys(findings), ...clearedAlertKeys(findings)]).not.toContain('PveGuestDown home/qemu/100')
   })
 
   it('an alert stays unchanged if only an unresponsive node could report on it', () => {
     const opened = [
-      open('PveTimeSkew', 'home/pve2'),
-      open('PveUpdatesPending', 'home/pve2'),
-      open('PveApiUnreadable', 'home/pve2'),
+      buildOpenAlert('PveTimeSkew', 'home/pve2'),
+      buildOpenAlert('PveUpdatesPending', 'home/pve2'),
+      buildOpenAlert('PveApiUnreadable', 'home/pve2'),
     ]
-    expect(clearedAlertKeys(findingsIn({ specs: { pve2: { ageS: 300 } } }, opened))).toEqual([])
+    expect(clearedAlertKeys(evaluateClusterFindings({ specs: { pve2: { ageS: 300 } } }, opened))).toEqual([])
   })
 })
 
@@ -158,9 +166,9 @@ describe('resolution', () => {
     const spec = { guests: [guest(100, 'pve1')], configs: onbootConfigs, storages: [storage('pve1', 'local')] }
     expect(
       clearedAlertKeys(
-        findingsIn(spec, [open(name, subject)], {
-          fences: {},
-          reboots: { pve1: { at: ago(4000), verdict: verdict('panic') } },
+        evaluateClusterFindings(spec, [buildOpenAlert(name, subject)], {
+          imminentFences: {},
+          reboots: { pve1: { at: ago(4000), verdict: buildRebootVerdict('panic') } },
         }),
       ),
     ).toEqual([`${name} ${subject}`])
@@ -168,7 +176,7 @@ describe('resolution', () => {
 
   const running = { guests: [guest(100, 'pve1')], configs: onbootConfigs }
   const stoppedWith = (more: Partial<GuestRow>) => ({ guests: [{ ...stoppedGuest, ...more }], configs: onbootConfigs })
-  const connected = { view: { qdevice: read({ state: 'connected' as const, words: 'Connected' }) } }
+  const connected = { view: { qdevice: timedReading({ state: 'connected' as const, words: 'Connected' }) } }
   const backingUp = { ...stoppedWith({ lock: 'backup' }), tasks: [task('vzdump', 'pve1', '100')] }
   const local = (status: string) => ({ storages: [storage('pve1', 'local', { status })] })
   it.each<[string, string, string, TestClusterSpec]>([
@@ -212,16 +220,21 @@ describe('resolution', () => {
     ['PveGuestLockStuck', 'home/qemu/100', 'g100 (100) is no longer locked.', running],
     ['PveStorageInactive', 'home/pve1/local', 'Storage pve1/local is active again.', local('available')],
     ['PveStorageInactive', 'home/pve1/local', 'Storage pve1/local is no longer enabled.', {}],
-    ['PveReplicationFailed', 'home/100-0', 'Replication job 100-0 succeeded.', { replication: [job('100-0', 'pve1')] }],
+    [
+      'PveReplicationFailed',
+      'home/100-0',
+      'Replication job 100-0 succeeded.',
+      { replication: [buildReplicationJob('100-0', 'pve1')] },
+    ],
     [
       'PveReplicationFailed',
       'home/100-0',
       'Replication job 100-0 is disabled.',
-      { replication: [job('100-0', 'pve1', { idle: 'disabled' })] },
+      { replication: [buildReplicationJob('100-0', 'pve1', { idle: 'disabled' })] },
     ],
     ['PveReplicationStale', 'home/100-0', 'Replication job 100-0 was removed.', {}],
   ])('%s for %s resolves with the actual outcome: %s', (name, subject, sentence, spec) => {
-    expect(findingsIn(spec, [open(name, subject)], { fences: {} })).toContainEqual({
+    expect(evaluateClusterFindings(spec, [buildOpenAlert(name, subject)], { imminentFences: {} })).toContainEqual({
       name,
       subject,
       holds: false,
@@ -238,15 +251,15 @@ describe('resolution', () => {
     ['PveStorageFull', 'the storage becomes inactive', 'home/pve1/local', local('unavailable')],
     ['PveStorageInactive', 'the other nodes lose the storage too', 'home/pve1/nfs', nfs('inactive', 'inactive')],
     ['PveTimeSkew', 'the other clocks cannot be read', 'home/pve1', onlyOneClock],
-    ['PveRebootRequired', 'the kernels are unknown', 'home/pve1', { view: { updates: read({ pending: [] }) } }],
+    ['PveRebootRequired', 'the kernels are unknown', 'home/pve1', { view: { updates: timedReading({ pending: [] }) } }],
   ])('%s does not end just because %s', (name, _, subject, spec) => {
-    expect(clearedAlertKeys(findingsIn(spec, [open(name, subject)]))).toEqual([])
+    expect(clearedAlertKeys(evaluateClusterFindings(spec, [buildOpenAlert(name, subject)]))).toEqual([])
   })
 
   it('a later successful backup resolves PveBackupFailed', () => {
     const good = task('vzdump', 'pve2', '100', { startS: NOW_S - 5, endS: NOW_S - 1, status: 'OK' })
-    const findings = findingsIn({ guests: [guest(100, 'pve2')], tasks: [failedBackupTask, good] }, [
-      open('PveBackupFailed', 'home/qemu/100'),
+    const findings = evaluateClusterFindings({ guests: [guest(100, 'pve2')], tasks: [failedBackupTask, good] }, [
+      buildOpenAlert('PveBackupFailed', 'home/qemu/100'),
     ])
     expect(findings).toEqual([
       {
@@ -259,41 +272,58 @@ describe('resolution', () => {
   })
 
   it('the alert for a failing replication job resolves when the job is disabled', () => {
-    const idle = job('100-0', 'pve1', { lastSyncS: NOW_S - 400_000, failures: 3, error: 'no route', idle: 'disabled' })
-    const opened = [open('PveReplicationFailed', 'home/100-0'), open('PveReplicationStale', 'home/100-0')]
-    expect(clearedAlertKeys(findingsIn({ replication: [idle] }, opened))).toEqual([
+    const idle = buildReplicationJob('100-0', 'pve1', {
+      lastSyncS: NOW_S - 400_000,
+      failures: 3,
+      error: 'no route',
+      idle: 'disabled',
+    })
+    const opened = [
+      buildOpenAlert('PveReplicationFailed', 'home/100-0'),
+      buildOpenAlert('PveReplicationStale', 'home/100-0'),
+    ]
+    expect(clearedAlertKeys(evaluateClusterFindings({ replication: [idle] }, opened))).toEqual([
       'PveReplicationFailed home/100-0',
       'PveReplicationStale home/100-0',
     ])
   })
 
   it('the alerts of another cluster are never resolved', () => {
-    expect(findingsIn({}, [open('PveNodeOffline', 'homestead/pve3'), open('PveNodeOffline', 'away')])).toEqual([])
+    expect(
+      evaluateClusterFindings({}, [
+        buildOpenAlert('PveNodeOffline', 'homestead/pve3'),
+        buildOpenAlert('PveNodeOffline', 'away'),
+      ]),
+    ).toEqual([])
   })
 })
 
 describe('guests that a boot did not start', () => {
   const uptime = (uptimeS: number): TestClusterSpec => ({
     guests: [stoppedGuest, guest(101, 'pve1')],
-    configs: { 'qemu/100': config(), 'qemu/101': config() },
-    specs: { pve1: { view: { own: read(nodeStatus({ uptimeS })) } } },
+    configs: { 'qemu/100': buildGuestConfig(), 'qemu/101': buildGuestConfig() },
+    specs: { pve1: { view: { own: timedReading(nodeStatus({ uptimeS })) } } },
   })
 
   it('guests that did not start at boot are reported once the node has finished its starts', () => {
-    expect(activeAlertKeys(findingsIn(uptime(400)))).toEqual([
+    expect(activeAlertKeys(evaluateClusterFindings(uptime(400)))).toEqual([
       'PveGuestDown home/qemu/100',
       'PveGuestNotStarted home/pve1',
     ])
-    expect(activeAlertKeys(findingsIn(uptime(120)))).toEqual([])
+    expect(activeAlertKeys(evaluateClusterFindings(uptime(120)))).toEqual([])
     const done = task('startall', 'pve1', '', { startS: NOW_S - 60, endS: NOW_S - 1, status: 'OK' })
-    expect(activeAlertKeys(findingsIn({ ...uptime(120), tasks: [done] }))).toContain('PveGuestNotStarted home/pve1')
-    expect(activeAlertKeys(findingsIn({ ...uptime(900), tasks: [task('startall', 'pve1')] }))).toEqual([])
+    expect(activeAlertKeys(evaluateClusterFindings({ ...uptime(120), tasks: [done] }))).toContain(
+      'PveGuestNotStarted home/pve1',
+    )
+    expect(activeAlertKeys(evaluateClusterFindings({ ...uptime(900), tasks: [task('startall', 'pve1')] }))).toEqual([])
   })
 
   it('guests are not reported as not started after an unobserved boot, or if they ran or were stopped by hand', () => {
-    expect(activeAlertKeys(findingsIn(uptime(100_000)))).toEqual(['PveGuestDown home/qemu/100'])
+    expect(activeAlertKeys(evaluateClusterFindings(uptime(100_000)))).toEqual(['PveGuestDown home/qemu/100'])
     const byHand = task('qmstop', 'pve1', '100', { startS: NOW_S - 60, endS: NOW_S - 50, status: 'OK' })
-    expect(activeAlertKeys(findingsIn({ ...uptime(400), tasks: [byHand] }))).toEqual(['PveGuestDown home/qemu/100'])
+    expect(activeAlertKeys(evaluateClusterFindings({ ...uptime(400), tasks: [byHand] }))).toEqual([
+      'PveGuestDown home/qemu/100',
+    ])
   })
 })
 
@@ -301,7 +331,7 @@ describe('a stopped onboot guest', () => {
   const made = (type: string, more = {}) => task(type, 'pve1', '100', { startS: NOW_S - 90, endS: NOW_S - 80, ...more })
   const copy = (tasks: TestClusterSpec['tasks'] = [], createdS?: number): TestClusterSpec => ({
     guests: [stoppedGuest],
-    configs: { 'qemu/100': config({ createdS }) },
+    configs: { 'qemu/100': buildGuestConfig({ createdS }) },
     tasks,
   })
   const many = Array.from({ length: 25 }, (_, i) => made('aptupdate', { id: `${i}`, startS: NOW_S - 70 + i }))
@@ -319,8 +349,8 @@ describe('a stopped onboot guest', () => {
     ['has the number of one that ran before', copy([made('qmstop', { startS: NOW_S - 95 }), made('qmrestore')])],
     ['was not to start when its node booted', copy([startall({})])],
   ])('a guest that waits for its first start is not down: it %s', (_, spec) => {
-    expect(activeAlertKeys(findingsIn(spec))).toEqual([])
-    expect(clearedAlertKeys(findingsIn(spec, [open('PveGuestDown', 'home/qemu/100')]))).toEqual([
+    expect(activeAlertKeys(evaluateClusterFindings(spec))).toEqual([])
+    expect(clearedAlertKeys(evaluateClusterFindings(spec, [buildOpenAlert('PveGuestDown', 'home/qemu/100')]))).toEqual([
       'PveGuestDown home/qemu/100',
     ])
   })
@@ -331,14 +361,14 @@ describe('a stopped onboot guest', () => {
     ['was started when its node booted', copy([startall({ 100: { ok: true } })])],
     ['was moved since', copy([made('qmigrate')], NOW_S - 900_000)],
   ])('a stopped onboot guest is down if it %s', (_, spec) => {
-    expect(activeAlertKeys(findingsIn(spec))).toEqual(['PveGuestDown home/qemu/100'])
+    expect(activeAlertKeys(evaluateClusterFindings(spec))).toEqual(['PveGuestDown home/qemu/100'])
   })
 
   it('a stopped guest is classified by earlier observations once its tasks have dropped off the list', () => {
     const later = (spec: TestClusterSpec, first: TestClusterSpec) => {
-      const { boots } = ruleContextOf(buildClusterViews(first))
+      const { boots } = buildClusterFacts(buildClusterViews(first))
       return activeAlertKeys(
-        evaluateClusterRules(ruleContextOf(buildClusterViews(spec), {}, { boots }), [], {}).findings,
+        evaluateClusterRules(buildClusterFacts(buildClusterViews(spec), {}, { boots }), [], {}).findings,
       )
     }
     expect(later(copy(many), copy([made('qmrestore')]))).toEqual([])
@@ -358,19 +388,21 @@ describe('a stopped onboot guest', () => {
 
 describe('alerts from other components', () => {
   it('fence and reboot alerts are left unchanged if no data about them is passed in', () => {
-    const opened = [open('PveFenceCountdown', 'home/pve1'), open('PveNodeRebooted', 'home/pve1')]
-    expect(findingsIn({}, opened)).toEqual([])
+    const opened = [buildOpenAlert('PveFenceCountdown', 'home/pve1'), buildOpenAlert('PveNodeRebooted', 'home/pve1')]
+    expect(evaluateClusterFindings({}, opened)).toEqual([])
   })
 })
 
 describe('a reboot', () => {
   it('a second unexpected reboot is reported again', () => {
     const key = 'PveNodeRebooted/home/pve1'
-    const clues = { reboots: { pve1: { at: ago(60), verdict: verdict('panic') } } }
-    const opened = [open('PveNodeRebooted', 'home/pve1')]
-    const again = findingsIn({}, opened, clues, { [key]: 'another' })
+    const clues = { reboots: { pve1: { at: ago(60), verdict: buildRebootVerdict('panic') } } }
+    const opened = [buildOpenAlert('PveNodeRebooted', 'home/pve1')]
+    const again = evaluateClusterFindings({}, opened, clues, { [key]: 'another' })
     expect(again.map(({ holds }) => holds)).toEqual([false, true])
-    expect(findingsIn({}, opened, clues, { [key]: String(ago(60).wallMs) }).map(({ holds }) => holds)).toEqual([true])
+    expect(
+      evaluateClusterFindings({}, opened, clues, { [key]: String(ago(60).wallMs) }).map(({ holds }) => holds),
+    ).toEqual([true])
   })
 })
 
@@ -388,11 +420,11 @@ describe('for any state', () => {
     fc.assert(
       fc.property(specs, fc.subarray([...CHECK_ALERTS.keys()]), (each, opened) => {
         const opens = opened.flatMap((name) => [
-          open(name, 'home'),
-          open(name, 'home/pve1'),
-          open(name, 'home/qemu/100'),
+          buildOpenAlert(name, 'home'),
+          buildOpenAlert(name, 'home/pve1'),
+          buildOpenAlert(name, 'home/qemu/100'),
         ])
-        const findings = findingsIn({ specs: each, guests: [stoppedGuest], configs: onbootConfigs }, opens)
+        const findings = evaluateClusterFindings({ specs: each, guests: [stoppedGuest], configs: onbootConfigs }, opens)
         const keys = findings.map(({ name, subject }) => `${name} ${subject}`)
         expect(new Set(keys).size).toBe(keys.length)
         for (const { sentence } of findings) expect(sentence).not.toBe('')

@@ -48,7 +48,7 @@ describe('differences between views', () => {
   it('no difference is reported while the views agree', () => {
     expect(compareViews(buildClusterViews(), NOW)).toMatchObject({
       differences: [],
-      doubt: undefined,
+      uncertaintyReason: undefined,
       splitBrain: undefined,
     })
   })
@@ -62,13 +62,13 @@ describe('differences between views', () => {
       'pve1 and pve2 have quorum, but pve3 does not.',
     ])
     // The isolated node casts no doubt, because the others agree on the members.
-    expect(compareViews(buildClusterViews({ specs }), NOW).doubt).toBeUndefined()
+    expect(compareViews(buildClusterViews({ specs }), NOW).uncertaintyReason).toBeUndefined()
   })
 
   it('a node without quorum that still sees an offline node casts doubt on the trusted view', () => {
     const most = { sees: ['pve1', 'pve2', 'pve3'] }
     const specs = { pve1: most, pve2: most, pve3: most, pve4: { noReply: true }, pve5: { sees: ['pve4', 'pve5'] } }
-    expect(compareViews(buildClusterViews({ nodes: names, specs }), NOW).doubt).toBe(
+    expect(compareViews(buildClusterViews({ nodes: names, specs }), NOW).uncertaintyReason).toBe(
       'pve5 sees pve4 as a member, but pve1, pve2 and pve3 do not.',
     )
   })
@@ -76,16 +76,16 @@ describe('differences between views', () => {
   it('a one-way partition is reported', () => {
     const specs = { pve2: { sees: ['pve1', 'pve2'] } }
     expect(sentences(specs)).toEqual(['pve1 and pve3 see pve3 as a member, but pve2 does not.'])
-    expect(compareViews(buildClusterViews({ specs }), NOW).doubt).toBe(
+    expect(compareViews(buildClusterViews({ specs }), NOW).uncertaintyReason).toBe(
       'pve1 and pve3 see pve3 as a member, but pve2 does not.',
     )
   })
 
   it('two quorate partitions that exclude each other are reported as a split brain', () => {
     const specs = { pve1: { sees: ['pve1'], quorate: true }, pve2: { sees: ['pve2'], quorate: true } }
-    const { splitBrain, doubt } = compareViews(buildClusterViews({ nodes: ['pve1', 'pve2'], specs }), NOW)
+    const { splitBrain, uncertaintyReason } = compareViews(buildClusterViews({ nodes: ['pve1', 'pve2'], specs }), NOW)
     expect(splitBrain).toBe('Split brain: nodes report quorum but cannot see each other (pve1 and pve2).')
-    expect(doubt).toBe(splitBrain)
+    expect(uncertaintyReason).toBe(splitBrain)
   })
 
   it('different versions of corosync.conf are reported', () => {

@@ -1,8 +1,8 @@
-import { type At, elapsedMs } from '../time.ts'
-import { type ComparableView, differencesOf, type ViewDifference } from './differences.ts'
+import { elapsedMs, type Instant } from '../time.ts'
+import { areReadingsConcurrent, memberFactKey } from './change-times.ts'
 import { DEFAULT_POLL_MS, isFresh } from './freshness.ts'
-import { memberFactKey, reportedConcurrently } from './since.ts'
 import type { ClusterViews, NodeView } from './types.ts'
+import { type ComparableView, findViewDifferences, type ViewDifference } from './view-differences.ts'
 
 /**
  * How far a node's view of the cluster can be trusted.
@@ -16,7 +16,7 @@ export type ViewQuality = 'fresh' | 'no-quorum' | 'stale' | 'silent'
 export type RatedView = {
   readonly node: string
   readonly standing: ViewQuality
-  readonly at?: At
+  readonly at?: Instant
   readonly ageMs?: number
   /** Whether the node reported quorum when it was read. */
   readonly quorate?: boolean
@@ -40,26 +40,26 @@ export type ViewComparison = {
    * node without quorum sees a member that the nodes with quorum do not. A report from a node without quorum can block
    * an action but never permit one.
    */
-  readonly doubt?: string
+  readonly uncertaintyReason?: string
 }
 
 /** Compares the views of all nodes. The result does not depend on their order. */
-export function compareViews(views: ClusterViews, now: At, pollMs = DEFAULT_POLL_MS): ViewComparison {
-  const judged = Object.values(views.views).map((view) => rateView(view, now, pollMs))
-  judged.sort((a, b) => (a.node < b.node ? -1 : 1))
-  const comparables = judged.flatMap(({ node, standing }) => comparableViewOf(views.views[node], standing))
-  const { differences, doubt } = differencesOf(comparables)
+export function compareViews(views: ClusterViews, now: Instant, pollMs = DEFAULT_POLL_MS): ViewComparison {
+  const ratedViews = Object.values(views.views).map((view) => rateView(view, now, pollMs))
+  ratedViews.sort((a, b) => (a.node < b.node ? -1 : 1))
+  const comparables = ratedViews.flatMap(({ node, standing }) => toComparableView(views.views[node], standing))
+  const { differences, uncertaintyReason } = findViewDifferences(comparables)
   const splitBrain = detectSplitBrain(comparables)
   return {
-    views: Object.fromEntries(judged.map((view) => [view.node, view])),
-    believed: freshestQuorateNode(judged),
+    views: Object.fromEntries(ratedViews.map((view) => [view.node, view])),
+    believed: freshestQuorateNode(ratedViews),
     differences,
     splitBrain,
-    doubt: splitBrain ?? doubt,
+    uncertaintyReason: splitBrain ?? uncertaintyReason,
   }
 }
 
-function rateView({ node, status }: NodeView, now: At, pollMs: number): RatedView {
+function rateView({ node, status }: NodeView, now: Instant, pollMs: number): RatedView {
   if (status === undefined) return { node, standing: 'silent', sees: [] }
   const { quorate, members } = status.value
   return {
@@ -72,9 +72,9 @@ function rateView({ node, status }: NodeView, now: At, pollMs: number): RatedVie
   }
 }
 
-function freshestQuorateNode(judged: readonly RatedView[]): string | undefined {
+function freshestQuorateNode(ratedViews: readonly RatedView[]): string | undefined {
   let best: RatedView | undefined
-  for (const view of judged) {
+  for (const view of ratedViews) {
     if (view.standing === 'fresh' && (best === undefined || (view.ageMs ?? 0) < (best.ageMs ?? 0))) best = view
   }
   return best?.node
@@ -84,23 +84,22 @@ function freshestQuorateNode(judged: readonly RatedView[]): string | undefined {
  * Prepares one node's view of the cluster for comparison with the others. Returns undefined if the node was not polled
  * recently.
  */
-function comparableViewOf(view: NodeView | undefined, standing: ViewQuality): ComparableView[] {
+function toComparableView(view: NodeView | undefined, quality: ViewQuality): ComparableView[] {
   const status = view?.status?.value
-  if (view?.status === undefined || status === undefined || (standing !== 'fresh' && standing !== 'no-quorum'))
-    return []
+  if (view?.status === undefined || status === undefined || (quality !== 'fresh' && quality !== 'no-quorum')) return []
   return [{ node: view.node, status, quorate: status.quorate, read: view.status }]
 }
 
 function detectSplitBrain(comparables: readonly ComparableView[]): string | undefined {
   const quorate = comparables.filter((comparable) => comparable.quorate)
   const pairs = quorate.flatMap((a, index) => quorate.slice(index + 1).map((b) => [a, b] as const))
-  const apart = pairs.filter(
+  const disconnectedPairs = pairs.filter(
     ([a, b]) =>
-      !seesMember(a, b.node) && !seesMember(b, a.node) && reportedConcurrently(a.read, b.read, memberFactKey(b.node)),
+      !seesMember(a, b.node) && !seesMember(b, a.node) && areReadingsConcurrent(a.read, b.read, memberFactKey(b.node)),
   )
-  if (apart.length === 0) return undefined
-  const words = apart.map(([a, b]) => `${a.node} and ${b.node}`)
-  return `Split brain: nodes report quorum but cannot see each other (${words.join('; ')}).`
+  if (disconnectedPairs.length === 0) return undefined
+  const pairLabels = disconnectedPairs.map(([a, b]) => `${a.node} and ${b.node}`)
+  return `Split brain: nodes report quorum but cannot see each other (${pairLabels.join('; ')}).`
 }
 
 function seesMember({ status }: ComparableView, node: string): boolean {
@@ -112,8 +111,8 @@ function seesMember({ status }: ComparableView, node: string): boolean {
  * compare.
  */
 export function viewsAgree(agreement: ViewComparison): boolean | undefined {
-  const compared = Object.values(agreement.views).filter(
+  const recentViews = Object.values(agreement.views).filter(
     ({ standing }) => standing === 'fresh' || standing === 'no-quorum',
   )
-  return compared.length < 2 ? undefined : agreement.differences.length === 0 && agreement.splitBrain === undefined
+  return recentViews.length < 2 ? undefined : agreement.differences.length === 0 && agreement.splitBrain === undefined
 }

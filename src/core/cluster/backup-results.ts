@@ -1,11 +1,11 @@
 import type { GuestBackup } from './model-types.ts'
-import { endedOk } from './tasks.ts'
-import type { BackupJob, BackupRun, Backups, GuestRow, Task } from './types.ts'
+import { isTaskSuccessful } from './tasks.ts'
+import type { BackupJob, BackupRun, BackupSettings, GuestRow, Task } from './types.ts'
 
 /** Returns the end time of each guest's last successful backup in the tasks, by VMID. */
 export function lastGoodBackups(tasks: readonly Task[]): ReadonlyMap<number, number> {
   const found = new Map<number, number>()
-  for (const [vmid, { ok, endS }] of finishedBackupRuns(tasks).flatMap(backupsOfRun)) {
+  for (const [vmid, { ok, endS }] of finishedBackupRuns(tasks).flatMap(listGuestBackupResults)) {
     if (ok && !found.has(vmid)) found.set(vmid, endS)
   }
   return found
@@ -19,11 +19,14 @@ export function finishedBackupRuns(tasks: readonly Task[]): readonly BackupRun[]
 }
 
 /** Returns the result of each guest in a run, by VMID. */
-export function backupsOfRun(run: BackupRun): readonly (readonly [number, GuestBackup])[] {
+export function listGuestBackupResults(run: BackupRun): readonly (readonly [number, GuestBackup])[] {
   const { id, log, node, startS, endS, status = '' } = run
-  const storage = storageOfRun(run)
-  const logged = Object.entries(log?.guests ?? {})
-  const outcomes = logged.length > 0 || id === '' ? logged : [[id, { ok: endedOk(run), why: undefined }] as const]
+  const storage = findBackupRunStorage(run)
+  const loggedOutcomes = Object.entries(log?.guests ?? {})
+  const outcomes =
+    loggedOutcomes.length > 0 || id === ''
+      ? loggedOutcomes
+      : [[id, { ok: isTaskSuccessful(run), why: undefined }] as const]
   return outcomes.map(([vmid, { ok, why = status }]) => [
     Number(vmid),
     { startS, endS, node, storage, ok, status: ok ? 'OK' : why },
@@ -34,7 +37,7 @@ export function backupsOfRun(run: BackupRun): readonly (readonly [number, GuestB
  * Returns the storage that a backup run wrote to. If the storage is unavailable, the run fails before it logs its
  * command (pve-manager, PVE/VZDump.pm, new), so the name is then taken from the error message.
  */
-export function storageOfRun({ log, status = '' }: BackupRun): string | undefined {
+export function findBackupRunStorage({ log, status = '' }: BackupRun): string | undefined {
   return (
     log?.command?.storage ?? /could not (?:activate storage|get storage information for) '([^']+)'/.exec(status)?.[1]
   )
@@ -45,7 +48,7 @@ export function storageOfRun({ log, status = '' }: BackupRun): string | undefine
  * instead.
  */
 export function isAbortedBackupRun(run: BackupRun): boolean {
-  if (endedOk(run)) return false
+  if (isTaskSuccessful(run)) return false
   const outcomes = Object.values(run.log?.guests ?? {})
   if (outcomes.length === 0) return run.id === ''
   if (outcomes.every(({ ok }) => ok)) return true
@@ -68,7 +71,7 @@ export function hasUnreadBackupLog(tasks: readonly Task[], sinceS = 0, node?: st
  * Reports whether a guest that is in some backup job is in an enabled one. Proxmox also counts disabled jobs as
  * coverage (pve-manager 9.2.11, PVE/API2/Cluster/BackupInfo.pm, get_included_vmids).
  */
-export function backupJobStateOf(guest: GuestRow, { jobs }: Backups): 'enabled' | 'disabled' {
+export function getBackupJobState(guest: GuestRow, { jobs }: BackupSettings): 'enabled' | 'disabled' {
   if (jobs.every(({ enabled }) => enabled)) return 'enabled'
   return jobs.some((job) => job.enabled && jobCoversGuest(job, guest)) ? 'enabled' : 'disabled'
 }
@@ -79,9 +82,9 @@ export const NO_ALERT_TAG = 'no-alert'
  * Reports whether a guest should be in a backup job. Templates, guests that a job excludes by name, and guests tagged
  * `no-alert` are exempt.
  */
-export function isBackupExpected({ template, tags, vmid }: GuestRow, backups?: Backups): boolean {
-  const isLeftOut = backups?.jobs.some(({ enabled, exclude }) => enabled && exclude?.includes(vmid) === true) === true
-  return !template && !tags.includes(NO_ALERT_TAG) && !isLeftOut
+export function isBackupExpected({ template, tags, vmid }: GuestRow, backups?: BackupSettings): boolean {
+  const isExcluded = backups?.jobs.some(({ enabled, exclude }) => enabled && exclude?.includes(vmid) === true) === true
+  return !template && !tags.includes(NO_ALERT_TAG) && !isExcluded
 }
 
 /**

@@ -1,6 +1,6 @@
-import type { At } from '../time.ts'
+import type { Instant } from '../time.ts'
 import type { GuestModel } from './model-types.ts'
-import { endedOk, isRunning, isTaskForGuest } from './tasks.ts'
+import { isRunning, isTaskForGuest, isTaskSuccessful } from './tasks.ts'
 import type { Task } from './types.ts'
 
 /**
@@ -18,7 +18,7 @@ const CLOCK_TOLERANCE_S = 60
 /** A node lists its running tasks and the newest finished ones, 25 in total (pve-common, PVE/RESTEnvironment.pm). */
 const TASK_LIST_LENGTH = 25
 /** The console and backup task types, which do not change the state of a stopped guest. */
-const HARMLESS_TASKS = new Set(['vzdump', 'vncproxy', 'spiceproxy'])
+const CONSOLE_AND_BACKUP_TASKS = new Set(['vzdump', 'vncproxy', 'spiceproxy'])
 const BULK_STOP_TASKS = new Set([
   'stopall',
   'suspendall',
@@ -34,43 +34,46 @@ type GuestRef = Pick<GuestModel, 'id' | 'vmid' | 'node' | 'createdS'>
  * Decides whether a guest should have started when its node booted but did not. At boot each node runs `startall` as
  * root@pam (pve-manager 7.4 to 9.2, services/pve-guests.service and PVE/API2/Nodes.pm), and its log names every guest
  * that was due to start. If a user has since created, moved, stopped or tried to start the guest, it is left alone.
- * `isWhole` means that `tasks` contains all tasks of the guest's node.
+ * `isComplete` means that `tasks` contains all tasks of the guest's node.
  */
 export function evaluateBootStart(
   guest: GuestRef,
   boot: NodeBoot,
   tasks: readonly Task[],
-  isWhole = false,
+  isComplete = false,
 ): BootStartVerdict {
-  const own = startallTaskOf(guest.node, boot, tasks)
-  const sinceS = own?.startS ?? boot.bootedS
+  const startallTask = findStartallTask(guest.node, boot, tasks)
+  const sinceS = startallTask?.startS ?? boot.bootedAtS
   if (guest.createdS !== undefined && guest.createdS >= sinceS)
     return unwantedVerdict('it was created after the node booted')
-  const about = tasks.filter(
+  const guestTasks = tasks.filter(
     (task) => isTaskForGuest(task, guest.vmid) && (task.endS ?? Number.POSITIVE_INFINITY) >= sinceS,
   )
-  const starts = about.filter((task) => isBootStartTask(task, guest.node, own))
-  const other = about.find((task) => !starts.includes(task) && !HARMLESS_TASKS.has(task.type))
-  if (other !== undefined) return unwantedVerdict(`another task (${other.type}) has run on it since the node booted`)
+  const startTasks = guestTasks.filter((task) => isBootStartTask(task, guest.node, startallTask))
+  const otherTask = guestTasks.find((task) => !startTasks.includes(task) && !CONSOLE_AND_BACKUP_TASKS.has(task.type))
+  if (otherTask !== undefined)
+    return unwantedVerdict(`another task (${otherTask.type}) has run on it since the node booted`)
   if (tasks.some(({ node, type, startS }) => node === guest.node && BULK_STOP_TASKS.has(type) && startS > sinceS)) {
     return unwantedVerdict('a bulk stop has run on its node since the node booted')
   }
-  if (own?.log === 'unread') return { is: 'unread' }
-  const logged = own?.log?.guests[guest.vmid]
-  if (logged?.ok === false || starts.some((task) => !isRunning(task) && !endedOk(task))) return { is: 'missed' }
-  if (logged !== undefined || starts.length > 0) return unwantedVerdict('it was started at boot and stopped later')
-  if (own !== undefined && own.log?.whole !== true) {
+  if (startallTask?.log === 'unread') return { is: 'unread' }
+  const loggedResult = startallTask?.log?.guests[guest.vmid]
+  if (loggedResult?.ok === false || startTasks.some((task) => !isRunning(task) && !isTaskSuccessful(task)))
+    return { is: 'missed' }
+  if (loggedResult !== undefined || startTasks.length > 0)
+    return unwantedVerdict('it was started at boot and stopped later')
+  if (startallTask !== undefined && startallTask.log?.whole !== true) {
     return unsureVerdict(`the startall task log on ${guest.node} could not be read`)
   }
-  if (own !== undefined && endedOk(own))
+  if (startallTask !== undefined && isTaskSuccessful(startallTask))
     return unwantedVerdict('when the node booted, the guest was on another node or was not set to start at boot')
   // The `startall` task did not run or ended early, for example because quorum was missing. Rely instead on what the
   // watchdog has observed since the node booted.
   if (!boot.steady.includes(guest.id))
     return unwantedVerdict('it was only moved to this node or set to start at boot after the node had booted')
-  const nodes = [...new Set(tasks.map(({ node }) => node))].filter((node) => !isWhole || node !== guest.node)
-  const cut = nodes.find((node) => !taskListReachesBackTo(node, sinceS, tasks))
-  return cut === undefined ? { is: 'missed' } : unsureVerdict(truncatedListReason(cut))
+  const nodes = [...new Set(tasks.map(({ node }) => node))].filter((node) => !isComplete || node !== guest.node)
+  const truncatedNode = nodes.find((node) => !isTaskListCompleteSince(node, sinceS, tasks))
+  return truncatedNode === undefined ? { is: 'missed' } : unsureVerdict(truncatedListReason(truncatedNode))
 }
 
 /** The tasks that create a stopped guest. If the guest is started right away, that is a separate task. */
@@ -79,14 +82,14 @@ const CREATION_TASKS = new Set(['qmcreate', 'qmrestore', 'vzcreate', 'vzrestore'
  * Clone tasks are included because they are listed under the source guest, whose state they do not change (qemu-server,
  * PVE/API2/Qemu.pm; pve-container, PVE/API2/LXC.pm).
  */
-const STATE_PRESERVING_TASKS = new Set([...HARMLESS_TASKS, ...CREATION_TASKS, 'qmclone', 'vzclone'])
+const STATE_PRESERVING_TASKS = new Set([...CONSOLE_AND_BACKUP_TASKS, ...CREATION_TASKS, 'qmclone', 'vzclone'])
 
 /**
  * Returns when a guest was created or restored, in seconds. A restored guest reports the creation time of the original.
  */
 function createdAtS({ vmid, createdS = 0 }: GuestRef, tasks: readonly Task[]): number {
-  const making = tasks.filter((task) => CREATION_TASKS.has(task.type) && isTaskForGuest(task, vmid))
-  return Math.max(createdS, ...making.map(({ startS }) => startS))
+  const creationTasks = tasks.filter((task) => CREATION_TASKS.has(task.type) && isTaskForGuest(task, vmid))
+  return Math.max(createdS, ...creationTasks.map(({ startS }) => startS))
 }
 
 /**
@@ -105,46 +108,60 @@ export function wasOperatedSince(guest: GuestRef, sinceS: number, tasks: readonl
  * or not due to start at that boot. Returns false if the node's task list is too short to rule out a start.
  */
 export function isNewSinceBoot(guest: GuestRef, boot: NodeBoot, tasks: readonly Task[]): boolean {
-  const own = startallTaskOf(guest.node, boot, tasks)
-  const bootS = own?.startS ?? boot.bootedS
-  const madeS = createdAtS(guest, tasks)
-  if (madeS >= bootS) return taskListReachesBackTo(guest.node, madeS, tasks)
-  if (own?.log === undefined || own.log === 'unread' || !own.log.whole || !endedOk(own)) return false
-  return own.log.guests[guest.vmid] === undefined && taskListReachesBackTo(guest.node, bootS, tasks)
+  const startallTask = findStartallTask(guest.node, boot, tasks)
+  const bootS = startallTask?.startS ?? boot.bootedAtS
+  const creationTimeS = createdAtS(guest, tasks)
+  if (creationTimeS >= bootS) return isTaskListCompleteSince(guest.node, creationTimeS, tasks)
+  if (
+    startallTask?.log === undefined ||
+    startallTask.log === 'unread' ||
+    !startallTask.log.whole ||
+    !isTaskSuccessful(startallTask)
+  )
+    return false
+  return startallTask.log.guests[guest.vmid] === undefined && isTaskListCompleteSince(guest.node, bootS, tasks)
 }
 
 /** Explains why the task list does not cover the whole time since the node booted. Returns undefined if it does. */
-export function whyTaskListIncomplete({ node }: GuestRef, boot: NodeBoot, tasks: readonly Task[]): string | undefined {
-  const own = startallTaskOf(node, boot, tasks)
-  const isWhole = own === undefined ? taskListReachesBackTo(node, boot.bootedS, tasks) : own.past !== true
-  return isWhole ? undefined : truncatedListReason(node)
+export function incompleteTaskListReason(
+  { node }: GuestRef,
+  boot: NodeBoot,
+  tasks: readonly Task[],
+): string | undefined {
+  const startallTask = findStartallTask(node, boot, tasks)
+  const isComplete =
+    startallTask === undefined ? isTaskListCompleteSince(node, boot.bootedAtS, tasks) : startallTask.past !== true
+  return isComplete ? undefined : truncatedListReason(node)
 }
 
 const truncatedListReason = (node: string) => `the task history on ${node} does not go back to the last boot`
 
 /** Returns the `startall` task that the node ran at boot. Any later one was started by a user. */
-function startallTaskOf(node: string, { bootedS }: NodeBoot, tasks: readonly Task[]): Task | undefined {
+function findStartallTask(node: string, { bootedAtS }: NodeBoot, tasks: readonly Task[]): Task | undefined {
   return tasks
     .filter((task) => task.node === node && task.type === 'startall' && isStartedByRoot(task))
-    .filter(({ startS }) => startS >= bootedS - CLOCK_TOLERANCE_S)
+    .filter(({ startS }) => startS >= bootedAtS - CLOCK_TOLERANCE_S)
     .sort((a, b) => a.startS - b.startS)[0]
 }
 
 /**
  * Reports whether a node's task list goes back to `sinceS`. Proxmox drops finished tasks from the list, oldest first.
  */
-function taskListReachesBackTo(node: string, sinceS: number, tasks: readonly Task[]): boolean {
-  const listed = tasks.filter((task) => task.node === node && task.past !== true)
-  return listed.length < TASK_LIST_LENGTH || listed.some((task) => !isRunning(task) && task.startS < sinceS)
+function isTaskListCompleteSince(node: string, sinceS: number, tasks: readonly Task[]): boolean {
+  const nodeTasks = tasks.filter((task) => task.node === node && task.past !== true)
+  return nodeTasks.length < TASK_LIST_LENGTH || nodeTasks.some((task) => !isRunning(task) && task.startS < sinceS)
 }
 
 /**
  * Reports whether a task started a guest as part of the boot. If the `startall` task is unknown, any start by root@pam
  * counts.
  */
-function isBootStartTask(task: Task, node: string, own: Task | undefined): boolean {
+function isBootStartTask(task: Task, node: string, startallTask: Task | undefined): boolean {
   if (!/^(?:qm|vz)start$/.test(task.type) || task.node !== node || !isStartedByRoot(task)) return false
-  return own === undefined || (task.startS >= own.startS && task.startS <= (own.endS ?? Number.POSITIVE_INFINITY))
+  return (
+    startallTask === undefined ||
+    (task.startS >= startallTask.startS && task.startS <= (startallTask.endS ?? Number.POSITIVE_INFINITY))
+  )
 }
 
 function isStartedByRoot({ upid }: Task): boolean {
@@ -161,18 +178,18 @@ export type NodeBoot = {
   readonly bootId?: string
   /** The uptime that the node last reported, and the time of that reading. */
   readonly uptimeS: number
-  readonly at: At
+  readonly at: Instant
   /**
    * True if the watchdog polled the node soon enough after it booted to be sure that any guest it has not seen running
    * was never started.
    */
-  readonly caught: boolean
+  readonly isWatchedSinceBoot: boolean
   /** True if the node has finished starting its guests. */
   readonly settled: boolean
   /** The guests that have run, been stopped or been moved since the boot, and so need no further start. */
   readonly done: readonly string[]
   /** The boot time in seconds, on the node's own clock. */
-  readonly bootedS: number
+  readonly bootedAtS: number
   /** The guests that have been on the node since the boot was first observed, and were never seen with `onboot` off. */
   readonly steady: readonly string[]
   /**

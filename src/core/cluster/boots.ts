@@ -1,4 +1,4 @@
-import { type At, elapsedMs } from '../time.ts'
+import { elapsedMs, type Instant } from '../time.ts'
 import type { NodeBoot } from './boot-start.ts'
 import { isNewSinceBoot, wasOperatedSince } from './boot-start.ts'
 import type { ClusterModel, GuestModel, NodeModel } from './model-types.ts'
@@ -27,28 +27,30 @@ export function updateBootRecords(before: BootsByNode, model: ClusterModel): Boo
 
 function updateBootRecord(before: BootsByNode, node: NodeModel, model: ClusterModel): NodeBoot | undefined {
   const { own, online } = node
-  const known = before[node.name]
+  const previous = before[node.name]
   // Wait until the guest list has been read. Otherwise all guests would appear to have been added after the node
   // booted.
-  if (known === undefined && model.sections.resources?.fresh !== true) return undefined
+  if (previous === undefined && model.sections.resources?.fresh !== true) return undefined
   // Use only the status that the node reports itself, because other nodes may report outdated data about it.
-  if (own?.fresh !== true || online !== true) return known
+  if (own?.fresh !== true || online !== true) return previous
   const { uptimeS, bootId } = own.value
-  const isSame = known !== undefined && isSameBoot(known, uptimeS, bootId, own.at)
-  const caught = isSame ? known.caught : known !== undefined || uptimeS <= MAX_UPTIME_AT_FIRST_POLL_S
+  const isSame = previous !== undefined && isSameBoot(previous, uptimeS, bootId, own.at)
+  const isWatchedSinceBoot = isSame
+    ? previous.isWatchedSinceBoot
+    : previous !== undefined || uptimeS <= MAX_UPTIME_AT_FIRST_POLL_S
   // Convert the boot time to the node's clock, which its task timestamps use.
-  const bootedS = model.at.wallMs / 1000 - uptimeS - elapsedMs(own.at, model.at) / 1000 + (node.clockOffsetS ?? 0)
+  const bootedAtS = model.at.wallMs / 1000 - uptimeS - elapsedMs(own.at, model.at) / 1000 + (node.clockOffsetS ?? 0)
   const boot: NodeBoot = {
-    number: isSame ? known.number : (known?.number ?? 0) + 1,
-    bootId: bootId ?? (isSame ? known.bootId : undefined),
+    number: isSame ? previous.number : (previous?.number ?? 0) + 1,
+    bootId: bootId ?? (isSame ? previous.bootId : undefined),
     uptimeS,
     at: own.at,
-    caught,
-    settled: hasFinishedStartingGuests(node.name, uptimeS, bootedS, model),
-    done: caught ? guestsNeedingNoStart(isSame ? known.done : [], node.name, bootedS, model) : [],
-    bootedS,
-    steady: onbootGuestsPresentSinceBoot(isSame ? known.steady : undefined, node.name, model),
-    inUse: guestsUsedSinceBoot(isSame ? known : undefined, node.name, bootedS, before, model),
+    isWatchedSinceBoot,
+    settled: hasFinishedStartingGuests(node.name, uptimeS, bootedAtS, model),
+    done: isWatchedSinceBoot ? listGuestsNeedingNoStart(isSame ? previous.done : [], node.name, bootedAtS, model) : [],
+    bootedAtS,
+    steady: listOnbootGuestsSinceBoot(isSame ? previous.steady : undefined, node.name, model),
+    inUse: listGuestsUsedSinceBoot(isSame ? previous : undefined, node.name, bootedAtS, before, model),
   }
   return model.sections.tasks?.fresh === true ? withoutNewGuests(boot, node.name, model) : boot
 }
@@ -71,19 +73,19 @@ function withoutNewGuests(boot: NodeBoot, name: string, { guests, tasks }: Clust
     guest.running === false &&
     !boot.inUse.includes(guest.id) &&
     isNewSinceBoot(guest, boot, tasks)
-  const made = new Set(guests.filter(isNew).map(({ id }) => id))
-  return made.size === 0 ? boot : { ...boot, steady: boot.steady.filter((id) => !made.has(id)) }
+  const newGuestIds = new Set(guests.filter(isNew).map(({ id }) => id))
+  return newGuestIds.size === 0 ? boot : { ...boot, steady: boot.steady.filter((id) => !newGuestIds.has(id)) }
 }
 
-function isSameBoot(known: NodeBoot, uptimeS: number, bootId: string | undefined, at: At): boolean {
-  if (known.bootId !== undefined && bootId !== undefined) return known.bootId === bootId
-  return uptimeS + UPTIME_TOLERANCE_S >= known.uptimeS + elapsedMs(known.at, at) / 1000
+function isSameBoot(previous: NodeBoot, uptimeS: number, bootId: string | undefined, at: Instant): boolean {
+  if (previous.bootId !== undefined && bootId !== undefined) return previous.bootId === bootId
+  return uptimeS + UPTIME_TOLERANCE_S >= previous.uptimeS + elapsedMs(previous.at, at) / 1000
 }
 
 function hasFinishedStartingGuests(node: string, uptimeS: number, bootedS: number, { tasks }: ClusterModel): boolean {
-  const starts = tasks.filter((task) => task.node === node && task.type === 'startall')
-  if (starts.some(isRunning)) return false
-  return uptimeS >= STARTALL_TIMEOUT_S || starts.some(({ startS }) => startS >= bootedS - UPTIME_TOLERANCE_S)
+  const startallTasks = tasks.filter((task) => task.node === node && task.type === 'startall')
+  if (startallTasks.some(isRunning)) return false
+  return uptimeS >= STARTALL_TIMEOUT_S || startallTasks.some(({ startS }) => startS >= bootedS - UPTIME_TOLERANCE_S)
 }
 
 const STOP_OR_MOVE_TASKS = new Set([
@@ -97,47 +99,53 @@ const STOP_OR_MOVE_TASKS = new Set([
   'vzsuspend',
 ])
 
-function guestsNeedingNoStart(
+function listGuestsNeedingNoStart(
   before: readonly string[],
   node: string,
   bootedS: number,
   { guests, tasks }: ClusterModel,
 ): readonly string[] {
-  const since = tasks.filter((task) => task.node === node && task.startS >= bootedS - UPTIME_TOLERANCE_S)
-  const handled = new Set(since.filter(({ type }) => STOP_OR_MOVE_TASKS.has(type)).map(({ id }) => id))
-  const here = guests.filter((guest) => guest.node === node)
-  const now = here.filter(({ running, vmid }) => running === true || handled.has(String(vmid))).map(({ id }) => id)
-  const all = new Set([...before.filter((id) => here.some((guest) => guest.id === id)), ...now])
-  return [...all].sort()
+  const tasksSinceBoot = tasks.filter((task) => task.node === node && task.startS >= bootedS - UPTIME_TOLERANCE_S)
+  const stoppedOrMovedVmids = new Set(
+    tasksSinceBoot.filter(({ type }) => STOP_OR_MOVE_TASKS.has(type)).map(({ id }) => id),
+  )
+  const nodeGuests = guests.filter((guest) => guest.node === node)
+  const currentIds = nodeGuests
+    .filter(({ running, vmid }) => running === true || stoppedOrMovedVmids.has(String(vmid)))
+    .map(({ id }) => id)
+  const ids = new Set([...before.filter((id) => nodeGuests.some((guest) => guest.id === id)), ...currentIds])
+  return [...ids].sort()
 }
 
-function onbootGuestsPresentSinceBoot(
+function listOnbootGuestsSinceBoot(
   before: readonly string[] | undefined,
   node: string,
   { guests }: ClusterModel,
 ): readonly string[] {
-  const fitting = guests.filter((guest) => guest.node === node && guest.onboot !== false).map(({ id }) => id)
-  return before === undefined ? fitting : before.filter((id) => fitting.includes(id))
+  const onbootIds = guests.filter((guest) => guest.node === node && guest.onboot !== false).map(({ id }) => id)
+  return before === undefined ? onbootIds : before.filter((id) => onbootIds.includes(id))
 }
 
 /**
  * Returns the guests that have been used since the boot. They are remembered until the next boot, so that a guest that
  * is briefly unlisted is not mistaken for a new one.
  */
-function guestsUsedSinceBoot(
-  known: NodeBoot | undefined,
+function listGuestsUsedSinceBoot(
+  previous: NodeBoot | undefined,
   node: string,
   bootedS: number,
   before: BootsByNode,
   { guests, tasks }: ClusterModel,
 ): readonly string[] {
-  const there = new Set(guests.map(({ id }) => id))
-  const kept = [...(known?.inUse ?? []), ...(known?.steady ?? []).filter((id) => !there.has(id))]
-  const elsewhere = Object.entries(before).flatMap(([name, boot]) => (name === node ? [] : [boot]))
+  const listedIds = new Set(guests.map(({ id }) => id))
+  const retainedIds = [...(previous?.inUse ?? []), ...(previous?.steady ?? []).filter((id) => !listedIds.has(id))]
+  const otherNodeBoots = Object.entries(before).flatMap(([name, boot]) => (name === node ? [] : [boot]))
   const isInUse = (guest: GuestModel) =>
     guest.running === true ||
-    elsewhere.some(({ steady, inUse }) => steady.includes(guest.id) || inUse.includes(guest.id)) ||
+    otherNodeBoots.some(({ steady, inUse }) => steady.includes(guest.id) || inUse.includes(guest.id)) ||
     wasOperatedSince(guest, bootedS, tasks)
-  const more = guests.filter((guest) => guest.node === node && !kept.includes(guest.id) && isInUse(guest))
-  return [...kept, ...more.map(({ id }) => id)]
+  const newlyUsedGuests = guests.filter(
+    (guest) => guest.node === node && !retainedIds.includes(guest.id) && isInUse(guest),
+  )
+  return [...retainedIds, ...newlyUsedGuests.map(({ id }) => id)]
 }

@@ -1,10 +1,10 @@
-import { type At, elapsedMs } from '../time.ts'
+import { elapsedMs, type Instant } from '../time.ts'
 import type { ClusterModel, NodeModel } from './model-types.ts'
 import { isRunning } from './tasks.ts'
 
 export type CleanStop = {
   readonly kind: 'rebooting' | 'shut-down'
-  readonly at: At
+  readonly at: Instant
   /**
    * True if it is unknown whether this is a reboot or a shutdown, because corosync logs the same leave message for
    * both.
@@ -13,14 +13,14 @@ export type CleanStop = {
 }
 /** The signs of an intentional shutdown or reboot, by node. They are kept until the node is back. */
 export type CleanStopIndicators = Readonly<
-  Record<string, CleanStop & { readonly gone: boolean; readonly byMaintenance?: true }>
+  Record<string, CleanStop & { readonly gone: boolean; readonly isDueToMaintenance?: true }>
 >
 
 /** A host that was shut down on purpose triggers an alert after this time, in case it was forgotten. */
 export const CLEAN_SHUTDOWN_GRACE_MS = 3_600_000
 
 /** If a node is still up this long after it appeared to shut down, a user probably just stopped all its guests. */
-const UNCONFIRMED_STOP_MS = 300_000
+const UNCONFIRMED_STOP_TIMEOUT_MS = 300_000
 /** A node that has been gone this long no longer counts as cleanly stopped, and the usual rules apply again. */
 const CLEAN_STOP_RETENTION_MS = 24 * 3_600_000
 
@@ -31,29 +31,30 @@ const CLEAN_STOP_RETENTION_MS = 24 * 3_600_000
 export function updateCleanStopIndicators(before: CleanStopIndicators, model: ClusterModel): CleanStopIndicators {
   const after: Record<string, CleanStopIndicators[string]> = {}
   for (const node of model.nodes) {
-    const sign = detectCleanStopKind(node, model)
-    const known = before[node.name]
-    const kind = sign ?? known?.kind
+    const detectedKind = detectCleanStopKind(node, model)
+    const previous = before[node.name]
+    const kind = detectedKind ?? previous?.kind
     if (kind === undefined) continue
-    const at = known !== undefined && (known.gone || sign === undefined) ? known.at : model.at
-    const gone = node.isThere === false || (known?.gone === true && node.isThere === undefined)
+    const at = previous !== undefined && (previous.gone || detectedKind === undefined) ? previous.at : model.at
+    const gone = node.isPresent === false || (previous?.gone === true && node.isPresent === undefined)
     const ageMs = elapsedMs(at, model.at)
-    const isBack = known?.gone === true && node.isThere === true && sign === undefined
-    const isOver = ageMs > (gone ? CLEAN_STOP_RETENTION_MS : UNCONFIRMED_STOP_MS)
+    const isBack = previous?.gone === true && node.isPresent === true && detectedKind === undefined
+    const isExpired = ageMs > (gone ? CLEAN_STOP_RETENTION_MS : UNCONFIRMED_STOP_TIMEOUT_MS)
     // During a reboot, the node's local resource manager (LRM) stays in maintenance mode until the node goes down. If
     // the LRM becomes active again, the node was not rebooting but was only slow to leave an earlier maintenance.
-    const hasLeftMaintenance = known?.byMaintenance && node.isThere === true && node.lrm?.mode === 'active'
-    if (isBack || (sign === undefined && (isOver || hasLeftMaintenance))) continue
-    const byMaintenance = sign === undefined ? known?.byMaintenance : node.lrm?.mode === 'maintenance'
-    after[node.name] = { kind, at, gone, ...(byMaintenance ? { byMaintenance } : {}) }
+    const hasLeftMaintenance = previous?.isDueToMaintenance && node.isPresent === true && node.lrm?.mode === 'active'
+    if (isBack || (detectedKind === undefined && (isExpired || hasLeftMaintenance))) continue
+    const isDueToMaintenance =
+      detectedKind === undefined ? previous?.isDueToMaintenance : node.lrm?.mode === 'maintenance'
+    after[node.name] = { kind, at, gone, ...(isDueToMaintenance ? { isDueToMaintenance } : {}) }
   }
   return after
 }
 
 /** Returns the intentional shutdowns and reboots of those nodes that have actually gone down. */
-export function completedCleanStops(signs: CleanStopIndicators): Readonly<Record<string, CleanStop>> {
-  const gone = Object.entries(signs).filter(([, sign]) => sign.gone)
-  return Object.fromEntries(gone.map(([node, { kind, at }]) => [node, { kind, at }]))
+export function completedCleanStops(indicators: CleanStopIndicators): Readonly<Record<string, CleanStop>> {
+  const downNodes = Object.entries(indicators).filter(([, indicator]) => indicator.gone)
+  return Object.fromEntries(downNodes.map(([node, { kind, at }]) => [node, { kind, at }]))
 }
 
 /**
@@ -61,13 +62,13 @@ export function completedCleanStops(signs: CleanStopIndicators): Readonly<Record
  * result from a journal takes precedence unless it is only a guess.
  */
 export function mergeCleanStops<S extends CleanStop = CleanStop>(
-  signs: Readonly<Record<string, S>>,
+  indicators: Readonly<Record<string, S>>,
   fromJournals: Readonly<Record<string, NoInfer<S>>>,
 ): Readonly<Record<string, S>> {
-  const sure = Object.entries(fromJournals).filter(
-    ([node, { isGuess }]) => isGuess !== true || signs[node] === undefined,
+  const journalStops = Object.entries(fromJournals).filter(
+    ([node, { isGuess }]) => isGuess !== true || indicators[node] === undefined,
   )
-  return { ...signs, ...Object.fromEntries(sure) }
+  return { ...indicators, ...Object.fromEntries(journalStops) }
 }
 
 /**
@@ -75,10 +76,10 @@ export function mergeCleanStops<S extends CleanStop = CleanStop>(
  * is treated as a reboot, which has the shorter grace period.
  */
 function detectCleanStopKind(
-  { name, isThere, stopping }: NodeModel,
+  { name, isPresent, stopping }: NodeModel,
   { tasks }: ClusterModel,
 ): CleanStop['kind'] | undefined {
-  if (stopping !== undefined || isThere !== true) return stopping
+  if (stopping !== undefined || isPresent !== true) return stopping
   const isStopping = tasks.some((task) => task.type === 'stopall' && task.node === name && isRunning(task))
   return isStopping ? 'rebooting' : undefined
 }

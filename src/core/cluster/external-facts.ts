@@ -1,19 +1,19 @@
 import type { RebootVerdict } from '../reboots/types.ts'
-import type { At } from '../time.ts'
-import type { ClusterHost } from './matching.ts'
-import type { ServerIdentity } from './server-storages.ts'
+import type { Instant } from '../time.ts'
+import type { ClusterHost } from './host-matching.ts'
+import type { BackupServerIdentity } from './server-storages.ts'
 import type { ApiFailure } from './types.ts'
 
 /** Information about the cluster from other components. A missing field means that nothing is known. */
 export type ExternalFacts = {
   /** The nodes that are about to be reset, according to their live journals. */
-  readonly fences?: Readonly<Record<string, { readonly at: At; readonly sentence: string }>>
+  readonly imminentFences?: Readonly<Record<string, { readonly at: Instant; readonly sentence: string }>>
   /** The last classified reboot of each node. */
-  readonly reboots?: Readonly<Record<string, { readonly at: At; readonly verdict: RebootVerdict }>>
+  readonly reboots?: Readonly<Record<string, { readonly at: Instant; readonly verdict: RebootVerdict }>>
   /** Whether the watchdog itself has set Ceph's `noout` flag, for an update or a power failure. */
   readonly ownsNoout?: boolean
   /** If a node was off at `wallMs` because of an action by the watchdog, returns a description of that action. */
-  readonly ownOutageAt?: (node: string, wallMs: number) => string | undefined
+  readonly explainWatchdogOutage?: (node: string, wallMs: number) => string | undefined
   /** The nodes that are in maintenance or are being updated by the watchdog. */
   readonly nodesExpectedDown?: readonly string[]
   /**
@@ -24,13 +24,13 @@ export type ExternalFacts = {
   /** The configured hosts of the cluster. */
   readonly hosts?: readonly ClusterHost[]
   /** The hosts that have been matched to a cluster node since the watchdog started. */
-  readonly seenAsNodes?: readonly string[]
+  readonly knownNodeHosts?: readonly string[]
   /** The configured endpoints, each with its node if known. A node that has no endpoint has an empty `endpoint`. */
   readonly endpoints?: readonly { readonly endpoint: string; readonly node?: string }[]
   /** The Backup Servers that are sometimes switched off on purpose. */
-  readonly serversThatMayBeOff?: readonly ServerIdentity[]
+  readonly intermittentBackupServers?: readonly BackupServerIdentity[]
   /** When this process began to watch the cluster. */
-  readonly watchedSince?: At
+  readonly watchedSince?: Instant
   /** True if `journals` is turned off in the configuration. */
   readonly ignoresJournals?: boolean
   /** The error for each node whose journal cannot be followed. */

@@ -1,4 +1,4 @@
-import { type At, elapsedMs } from '../time.ts'
+import { elapsedMs, type Instant } from '../time.ts'
 import { SECTION_TABLE } from './sections.ts'
 import type { Section, TimedReading } from './types.ts'
 
@@ -16,9 +16,9 @@ export function maxSectionAgeMs(section: Section, pollMs = DEFAULT_POLL_MS): num
 
 export function isFresh(
   section: Section,
-  read: TimedReading<unknown> | undefined,
-  now: At,
+  reading: TimedReading<unknown> | undefined,
+  now: Instant,
   pollMs = DEFAULT_POLL_MS,
 ): boolean {
-  return read !== undefined && elapsedMs(read.at, now) <= maxSectionAgeMs(section, pollMs)
+  return reading !== undefined && elapsedMs(reading.at, now) <= maxSectionAgeMs(section, pollMs)
 }

@@ -1,4 +1,4 @@
-import { durationText, list } from '../phrase.ts'
+import { formatDurationText, formatList } from '../format.ts'
 import type { ClusterModel } from './model-types.ts'
 import type { HaService, HaStatus } from './types.ts'
 
@@ -17,13 +17,14 @@ const FAILOVER_SERVICE_STATES = new Set(['fence', 'recovery'])
 /** The HA states of a node that has stopped reporting to the HA manager, or that is being fenced. */
 const LOST_NODE_STATES = new Set(['unknown', 'fence'])
 
-export function haTransition(model: ClusterModel): HaTransition {
+export function detectHaTransition(model: ClusterModel): HaTransition {
   const { ha } = model
   // If this Proxmox version has no HA API, there is no HA activity that a power cycle could interfere with.
-  const missing = model.nodes.some(({ errors }) => errors.ha?.code === 'not-supported')
-  if (ha === undefined) return missing ? { fenced: [] } : { busy: 'The HA status has not been read yet.', fenced: [] }
+  const isHaUnsupported = model.nodes.some(({ errors }) => errors.ha?.code === 'not-supported')
+  if (ha === undefined)
+    return isHaUnsupported ? { fenced: [] } : { busy: 'The HA status has not been read yet.', fenced: [] }
   if (!ha.fresh) {
-    return { busy: `The HA status was last read ${durationText(ha.ageMs)} ago.`, fenced: [] }
+    return { busy: `The HA status was last read ${formatDurationText(ha.ageMs)} ago.`, fenced: [] }
   }
   return haTransitionFromStatus(ha.value, (node) =>
     model.nodes.some(({ name, online }) => name === node && online === true),
@@ -31,27 +32,27 @@ export function haTransition(model: ClusterModel): HaTransition {
 }
 
 function haTransitionFromStatus(ha: HaStatus, isOnline: (node: string) => boolean): HaTransition {
-  const moving = ha.services.filter(({ state }) => MOVING_SERVICE_STATES.has(state))
-  const lost = Object.keys(ha.nodeStates).filter((node) => LOST_NODE_STATES.has(ha.nodeStates[node] ?? ''))
-  const masterLost = ha.services.length > 0 && ha.master !== undefined && !isOnline(ha.master.node)
-  const words = [
-    ...moving.slice(0, 4).map(describeMove),
-    ...(moving.length > 4
-      ? [`${moving.length - 4} more ${moving.length === 5 ? 'service is' : 'services are'} moving`]
+  const movingServices = ha.services.filter(({ state }) => MOVING_SERVICE_STATES.has(state))
+  const lostNodes = Object.keys(ha.nodeStates).filter((node) => LOST_NODE_STATES.has(ha.nodeStates[node] ?? ''))
+  const isMasterLost = ha.services.length > 0 && ha.master !== undefined && !isOnline(ha.master.node)
+  const activities = [
+    ...movingServices.slice(0, 4).map(describeMove),
+    ...(movingServices.length > 4
+      ? [`${movingServices.length - 4} more ${movingServices.length === 5 ? 'service is' : 'services are'} moving`]
       : []),
     // HA does not fence nodes if it has no services.
-    ...(ha.services.length === 0 ? [] : lost.map((node) => `${node} is not responding or is about to be fenced`)),
-    ...(masterLost ? [`the HA manager on ${ha.master?.node} is offline and no other node has taken over`] : []),
+    ...(ha.services.length === 0 ? [] : lostNodes.map((node) => `${node} is not responding or is about to be fenced`)),
+    ...(isMasterLost ? [`the HA manager on ${ha.master?.node} is offline and no other node has taken over`] : []),
     ...(ha.armed === 'disarming' ? ['it is being disarmed'] : []),
   ]
-  const from = [
-    ...moving.filter(({ state }) => FAILOVER_SERVICE_STATES.has(state)).map(({ node }) => node),
-    ...lost,
-    ...(masterLost ? [ha.master?.node ?? ''] : []),
+  const failoverNodes = [
+    ...movingServices.filter(({ state }) => FAILOVER_SERVICE_STATES.has(state)).map(({ node }) => node),
+    ...lostNodes,
+    ...(isMasterLost ? [ha.master?.node ?? ''] : []),
   ]
   return {
-    busy: words.length === 0 ? undefined : `HA is busy: ${list(words)}.`,
-    fenced: [...new Set(from)].filter((node) => !isOnline(node)).sort(),
+    busy: activities.length === 0 ? undefined : `HA is busy: ${formatList(activities)}.`,
+    fenced: [...new Set(failoverNodes)].filter((node) => !isOnline(node)).sort(),
   }
 }
 

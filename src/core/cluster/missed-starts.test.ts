@@ -1,35 +1,39 @@
 import { describe, expect, it } from 'vitest'
-import { later } from '../time.ts'
+import { addMs } from '../time.ts'
 import { type BootsByNode, updateBootRecords } from './boots.ts'
 import {
   confirmGuestStart,
   describeLateStart,
-  nextMissedStart,
   type PreStartReading,
+  planNextGuestStart,
   type StartAttemptsByNode,
 } from './missed-starts.ts'
 import { buildClusterModel } from './model.ts'
 import {
   buildClusterViews,
-  config,
+  buildGuestConfig,
   guest,
   haStatus,
   lrm,
   NOW,
   NOW_S,
   nodeStatus,
-  read,
   storage,
   type TestClusterSpec,
   task,
+  timedReading,
 } from './testing/lab.ts'
 import type { Task, TaskLog } from './types.ts'
 
 const stopped = (vmid: number, more = {}) => guest(vmid, 'pve1', { status: 'stopped', ...more })
-const booted = (uptimeS: number) => ({ pve1: { view: { own: read(nodeStatus({ uptimeS })) } } })
+const booted = (uptimeS: number) => ({ pve1: { view: { own: timedReading(nodeStatus({ uptimeS })) } } })
 const missed: TestClusterSpec = {
   guests: [stopped(101), stopped(102), stopped(103)],
-  configs: { 'qemu/101': config({ order: 2 }), 'qemu/102': config({ order: 1, upS: 30 }), 'qemu/103': config() },
+  configs: {
+    'qemu/101': buildGuestConfig({ order: 2 }),
+    'qemu/102': buildGuestConfig({ order: 1, upS: 30 }),
+    'qemu/103': buildGuestConfig(),
+  },
   storages: [storage('pve1', 'local')],
   specs: booted(400),
 }
@@ -37,7 +41,7 @@ const missed: TestClusterSpec = {
 function step(spec: TestClusterSpec, state: StartAttemptsByNode = {}, boots: BootsByNode = {}, now = NOW) {
   const model = buildClusterModel(buildClusterViews({ ...spec, now }), now)
   const after = updateBootRecords(boots, model)
-  return { ...nextMissedStart(state, model, after), boots: after }
+  return { ...planNextGuestStart(state, model, after), boots: after }
 }
 
 const started = (spec: TestClusterSpec, ...more: Parameters<typeof step> extends [unknown, ...infer R] ? R : never) =>
@@ -51,8 +55,8 @@ describe('guests that did not start at boot', () => {
     )
     const waiting = step(missed, first.state, first.boots)
     expect(waiting.start).toBeUndefined()
-    expect(waiting.waitUntil).toEqual(later(NOW, 30_000))
-    const then = later(NOW, 30_000)
+    expect(waiting.waitUntil).toEqual(addMs(NOW, 30_000))
+    const then = addMs(NOW, 30_000)
     const second = step(missed, first.state, first.boots, then)
     expect(second.start?.guest.id).toBe('qemu/101')
     const third = step(missed, second.state, second.boots, then)
@@ -65,15 +69,18 @@ describe('guests that did not start at boot', () => {
     const first = step(missed)
     const rebooted = {
       ...missed,
-      specs: { pve1: { view: { own: read(nodeStatus({ uptimeS: 350, bootId: 'boot-2' })) } } },
+      specs: { pve1: { view: { own: timedReading(nodeStatus({ uptimeS: 350, bootId: 'boot-2' })) } } },
     }
-    expect(started(rebooted, first.state, first.boots, later(NOW, 1000))).toBe('qemu/102')
+    expect(started(rebooted, first.state, first.boots, addMs(NOW, 1000))).toBe('qemu/102')
   })
 
   it('a new boot is detected by the uptime if there is no boot ID', () => {
-    const then = later(NOW, 2_000_000)
+    const then = addMs(NOW, 2_000_000)
     const own = (uptimeS: number, now = NOW): TestClusterSpec => {
-      return { ...missed, specs: { pve1: { view: { own: read(nodeStatus({ uptimeS, bootId: undefined }), 5, now) } } } }
+      return {
+        ...missed,
+        specs: { pve1: { view: { own: timedReading(nodeStatus({ uptimeS, bootId: undefined }), 5, now) } } },
+      }
     }
     const first = step(own(400))
     expect(started(own(2400, then), first.state, first.boots, then)).toBe('qemu/101')
@@ -109,8 +116,8 @@ describe('guests that did not start at boot', () => {
     ['in maintenance', { ha: { lrms: [lrm('pve1', 'maintenance mode')] } }],
     ['with a storage that is not active', { storages: [storage('pve1', 'local', { status: 'inactive' })] }],
     ['with a storage that nobody reports', { storages: [] }],
-    ['with old words on HA', { view: { ha: read(haStatus(['pve1']), 300) } }],
-    ['with old words on tasks', { view: { tasks: read([], 900) } }],
+    ['with old words on HA', { view: { ha: timedReading(haStatus(['pve1']), 300) } }],
+    ['with old words on tasks', { view: { tasks: timedReading([], 900) } }],
   ])('a missed guest is not started %s', (_, spec) => {
     expect(started({ ...missed, ...spec })).toBeUndefined()
   })
@@ -132,7 +139,7 @@ describe('guests that did not start at boot', () => {
       alone({}, { ha: { services: [{ sid: 'vm:103', node: 'pve1', state: 'stopped', requestState: 'stopped' }] } }),
     ],
     ['that HA’s row reports', alone({ haState: 'stopped' })],
-    ['that need not start with its node', alone({}, { configs: { 'qemu/103': config({ onboot: false }) } })],
+    ['that need not start with its node', alone({}, { configs: { 'qemu/103': buildGuestConfig({ onboot: false }) } })],
     ['of which that is not known', alone({}, { configs: {} })],
     [
       'that somebody stopped since',
@@ -142,7 +149,10 @@ describe('guests that did not start at boot', () => {
       'that somebody tried to start since',
       alone({}, { tasks: [task('qmstart', 'pve1', '103', { endS: NOW_S, status: 'no', by: 'watchdog@pve!x' })] }),
     ],
-    ['whose own storage is not active', alone({}, { configs: { 'qemu/103': config({ storages: ['nfs'] }) } })],
+    [
+      'whose own storage is not active',
+      alone({}, { configs: { 'qemu/103': buildGuestConfig({ storages: ['nfs'] }) } }),
+    ],
   ])('the watchdog does not start a guest %s', (_, spec) => {
     expect(started(spec)).toBeUndefined()
   })
@@ -168,7 +178,7 @@ describe('guests that did not start at boot', () => {
       alone(
         {},
         {
-          configs: { 'qemu/103': config({ storages: ['local'] }) },
+          configs: { 'qemu/103': buildGuestConfig({ storages: ['local'] }) },
           storages: [storage('pve1', 'local'), storage('pve1', 'nfs', { status: 'inactive' })],
         },
       ),
@@ -179,7 +189,7 @@ describe('guests that did not start at boot', () => {
 
   it('a guest that ran after the boot and was then stopped is not started', () => {
     const ran = step({ ...missed, guests: [guest(103, 'pve1')] })
-    expect(started({ ...missed, guests: [stopped(103)] }, ran.state, ran.boots, later(NOW, 60_000))).toBeUndefined()
+    expect(started({ ...missed, guests: [stopped(103)] }, ran.state, ran.boots, addMs(NOW, 60_000))).toBeUndefined()
   })
 })
 
@@ -198,7 +208,7 @@ describe('evidence from the startall task', () => {
   const spec = (tasks: readonly Task[], more: object = {}, row: object = {}): TestClusterSpec => ({
     ...missed,
     guests: [stopped(103, row)],
-    configs: { 'qemu/103': config(more) },
+    configs: { 'qemu/103': buildGuestConfig(more) },
     tasks,
   })
 
@@ -234,20 +244,20 @@ describe('evidence from the startall task', () => {
 
   it('a guest that was set to onboot only after the boot does not count as missed', () => {
     const off = step(spec([broken], { onboot: false }))
-    expect(started(spec([broken]), off.state, off.boots, later(NOW, 60_000))).toBeUndefined()
+    expect(started(spec([broken]), off.state, off.boots, addMs(NOW, 60_000))).toBeUndefined()
   })
 
   const last = (each: TestClusterSpec, look: Partial<PreStartReading> = {}) => {
     const model = buildClusterModel(buildClusterViews(each), NOW)
     const { start } = step(each)
-    return start && confirmGuestStart(start, { config: config(), ...look }, model)
+    return start && confirmGuestStart(start, { config: buildGuestConfig(), ...look }, model)
   }
 
   it('a missed guest is checked once more right before it is started', () => {
     expect(last(spec([failed]), { tasks: [failed] })).toEqual({ is: 'missed' })
     expect(last(spec([failed]))).toEqual({ is: 'missed' })
-    expect(last(spec([failed]), { config: config({ onboot: false }) })).toMatchObject({ is: 'unwanted' })
-    expect(last(spec([failed]), { config: config({ lock: 'backup' }) })).toEqual({ is: 'locked' })
+    expect(last(spec([failed]), { config: buildGuestConfig({ onboot: false }) })).toMatchObject({ is: 'unwanted' })
+    expect(last(spec([failed]), { config: buildGuestConfig({ lock: 'backup' }) })).toEqual({ is: 'locked' })
     expect(last(spec([failed]), { tasks: [failed, ended('qmstop', '103')] })).toMatchObject({ is: 'unwanted' })
   })
 

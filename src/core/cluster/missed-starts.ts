@@ -1,8 +1,8 @@
-import { type At, elapsedMs, later } from '../time.ts'
+import { addMs, elapsedMs, type Instant } from '../time.ts'
 import type { NodeBoot } from './boot-start.ts'
-import { type BootStartVerdict, evaluateBootStart, whyTaskListIncomplete } from './boot-start.ts'
+import { type BootStartVerdict, evaluateBootStart, incompleteTaskListReason } from './boot-start.ts'
 import type { BootsByNode } from './boots.ts'
-import { guestTitle, isManagedByHa, isSilenced } from './guest-duty.ts'
+import { formatGuestName, isManagedByHa, isSilenced } from './guest-state.ts'
 import type { ClusterModel, GuestModel, StorageModel } from './model-types.ts'
 import { BULK_TASKS, isRunning } from './tasks.ts'
 import type { GuestConfig, Task } from './types.ts'
@@ -14,7 +14,7 @@ type StartAttempts = {
   readonly boot: number
   readonly tried: readonly string[]
   /** The time when the startup delay of the last started guest ends. */
-  readonly nextAt?: At
+  readonly nextAt?: Instant
 }
 
 /** A guest that did not start when its node booted. It is checked once more before it is started. */
@@ -34,38 +34,38 @@ export type GuestStartDecision = {
    */
   readonly start?: MissedStart
   /** The earliest time at which another guest can be started, unless the cluster changes. */
-  readonly waitUntil?: At
+  readonly waitUntil?: Instant
 }
 
 /**
  * Picks the next `onboot` guest that did not start with its node, one at a time in start order. It picks none without a
  * trusted view, and skips nodes that are still starting their guests.
  */
-export function nextMissedStart(
+export function planNextGuestStart(
   before: StartAttemptsByNode,
   model: ClusterModel,
   boots: BootsByNode,
   isHeld: (node: string) => boolean = () => false,
 ): GuestStartDecision {
-  const state = attemptsOfCurrentBoot(before, boots)
+  const state = dropStaleAttempts(before, boots)
   if (!clusterAllowsGuestStarts(model)) return { state }
-  let waitUntil: At | undefined
+  let waitUntil: Instant | undefined
   for (const { name, online, inMaintenance } of model.nodes) {
     const boot = boots[name]
-    if (online !== true || inMaintenance || boot === undefined || !boot.caught || !boot.settled) continue
+    if (online !== true || inMaintenance || boot === undefined || !boot.isWatchedSinceBoot || !boot.settled) continue
     if (model.tasks.some((task) => task.node === name && isRunning(task) && BULK_TASKS.has(task.type))) continue
-    const tried = state[name] ?? { boot: boot.number, tried: [] }
+    const attempts = state[name] ?? { boot: boot.number, tried: [] }
     const next = guestsNotStartedAtBoot(name, boot, model).find(
-      (guest) => !tried.tried.includes(guest.id) && isReadyToStart(guest, model.storages),
+      (guest) => !attempts.tried.includes(guest.id) && isReadyToStart(guest, model.storages),
     )
     if (next === undefined || isHeld(name)) continue
-    if (tried.nextAt !== undefined && elapsedMs(model.at, tried.nextAt) > 0) {
-      waitUntil = earlierTime(waitUntil, tried.nextAt)
+    if (attempts.nextAt !== undefined && elapsedMs(model.at, attempts.nextAt) > 0) {
+      waitUntil = earlierTime(waitUntil, attempts.nextAt)
       continue
     }
     return {
-      state: { ...state, [name]: withStartAttempt(tried, next, model.at) },
-      start: { guest: next, node: name, boot, sinceS: Math.floor(boot.bootedS) },
+      state: { ...state, [name]: withStartAttempt(attempts, next, model.at) },
+      start: { guest: next, node: name, boot, sinceS: Math.floor(boot.bootedAtS) },
     }
   }
   return { state, waitUntil }
@@ -103,26 +103,31 @@ export function confirmGuestStart(
 ): BootStartVerdict | { readonly is: 'locked' } {
   if (!config.onboot) return { is: 'unwanted', why: 'it is no longer set to start at boot' }
   if (config.lock !== undefined) return { is: 'locked' }
-  const now = { ...guest, createdS: config.createdS }
+  const currentGuest = { ...guest, createdS: config.createdS }
   if (tasks === undefined) {
-    const verdict = evaluateBootStart(now, boot, model.tasks)
-    const why = whyTaskListIncomplete(now, boot, model.tasks)
+    const verdict = evaluateBootStart(currentGuest, boot, model.tasks)
+    const why = incompleteTaskListReason(currentGuest, boot, model.tasks)
     return verdict.is === 'missed' && why !== undefined ? { is: 'unsure', why } : verdict
   }
   const logs = new Map(model.tasks.map(({ upid, log }) => [upid, log]))
-  const here = tasks.map((task): Task => {
+  const nodeTasks = tasks.map((task): Task => {
     const log = logs.get(task.upid)
     return log === undefined ? task : { ...task, log }
   })
-  return evaluateBootStart(now, boot, [...model.tasks.filter((task) => task.node !== node), ...here], true)
+  return evaluateBootStart(
+    currentGuest,
+    boot,
+    [...model.tasks.filter((task) => task.node !== node), ...nodeTasks],
+    true,
+  )
 }
 
 export function describeLateStart({ guest, node }: MissedStart): string {
-  return `${guestTitle(guest)} did not start when ${node} booted, although it is set to start at boot. The watchdog has started it.`
+  return `${formatGuestName(guest)} did not start when ${node} booted, although it is set to start at boot. The watchdog has started it.`
 }
 
-export function describeSkippedStart({ guest, node }: MissedStart, why: string): string {
-  return `${guestTitle(guest)} has not run since ${node} booted. The watchdog will not start it: ${why}.`
+export function describeSkippedStart({ guest, node }: MissedStart, reason: string): string {
+  return `${formatGuestName(guest)} has not run since ${node} booted. The watchdog will not start it: ${reason}.`
 }
 
 function hasMissedBootStart(guest: GuestModel, { done }: NodeBoot): boolean {
@@ -138,11 +143,11 @@ function hasMissedBootStart(guest: GuestModel, { done }: NodeBoot): boolean {
 }
 
 /** Reports whether the cluster is quorate, has no split brain, and has fresh data for the decision. */
-function clusterAllowsGuestStarts({ trusted, agreement, sections }: ClusterModel): boolean {
+function clusterAllowsGuestStarts({ trusted, viewComparison, sections }: ClusterModel): boolean {
   return (
     trusted &&
-    agreement.splitBrain === undefined &&
-    [sections.resources, sections.ha, sections.tasks].every((each) => each?.fresh === true)
+    viewComparison.splitBrain === undefined &&
+    [sections.resources, sections.ha, sections.tasks].every((section) => section?.fresh === true)
   )
 }
 
@@ -154,11 +159,11 @@ function isReadyToStart(guest: GuestModel, storages: readonly StorageModel[]): b
  * Reports whether all storages of a guest are active. If they are unknown, it checks all guest storages of the node.
  */
 function isStorageActive({ node, needs }: GuestModel, storages: readonly StorageModel[]): boolean {
-  const here = storages.filter((storage) => storage.node === node)
+  const nodeStorages = storages.filter((storage) => storage.node === node)
   if (needs !== undefined)
-    return needs.every((name) => here.some(({ storage, active }) => storage === name && active === true))
-  const holding = here.filter(({ content }) => /images|rootdir/.test(content))
-  return holding.length > 0 && holding.every(({ active }) => active === true)
+    return needs.every((name) => nodeStorages.some(({ storage, active }) => storage === name && active === true))
+  const guestStorages = nodeStorages.filter(({ content }) => /images|rootdir/.test(content))
+  return guestStorages.length > 0 && guestStorages.every(({ active }) => active === true)
 }
 
 /** Sorts guests as pve-manager does: by start order, with unordered guests last, and then by VMID. */
@@ -166,14 +171,14 @@ function byStartOrder(a: GuestModel, b: GuestModel): number {
   return (a.order ?? Number.MAX_SAFE_INTEGER) - (b.order ?? Number.MAX_SAFE_INTEGER) || a.vmid - b.vmid
 }
 
-function attemptsOfCurrentBoot(before: StartAttemptsByNode, boots: BootsByNode): StartAttemptsByNode {
+function dropStaleAttempts(before: StartAttemptsByNode, boots: BootsByNode): StartAttemptsByNode {
   return Object.fromEntries(Object.entries(before).filter(([node, { boot }]) => boots[node]?.number === boot))
 }
 
-function withStartAttempt(tried: StartAttempts, { id, upS }: GuestModel, now: At): StartAttempts {
-  return { boot: tried.boot, tried: [...tried.tried, id], nextAt: later(now, (upS ?? 0) * 1000) }
+function withStartAttempt(attempts: StartAttempts, { id, upS }: GuestModel, now: Instant): StartAttempts {
+  return { boot: attempts.boot, tried: [...attempts.tried, id], nextAt: addMs(now, (upS ?? 0) * 1000) }
 }
 
-function earlierTime(a: At | undefined, b: At): At {
+function earlierTime(a: Instant | undefined, b: Instant): Instant {
   return a === undefined || elapsedMs(b, a) > 0 ? b : a
 }

@@ -1,24 +1,24 @@
 import type { QDevice, QuorumMargin } from '../state/features/update-observation.ts'
-import type { At } from '../time.ts'
+import type { Instant } from '../time.ts'
 import type { ViewComparison, ViewQuality } from './agreement.ts'
-import type { TrustedReading } from './believed.ts'
+import type { TrustedReading } from './trusted-readings.ts'
 import type {
-  Backups,
-  Ceph,
+  BackupSettings,
+  CephStatus,
   Certificate,
-  GuestNeeds,
+  GuestRequirements,
   GuestRow,
   HaStatus,
-  Lrm,
+  LrmStatus,
   NodeRow,
   NodeStatus,
+  NodeUpdates,
   NodeVotes,
   ReadError,
-  Replication,
+  ReplicationStatus,
   Section,
   ServiceState,
   Task,
-  Updates,
 } from './types.ts'
 
 /** The state of one Proxmox cluster, merged from the views of its nodes. Fields that could not be read are omitted. */
@@ -26,10 +26,10 @@ export type ClusterModel = {
   readonly cluster: string
   readonly ownName?: string
   /** The time when the model was built. */
-  readonly at: At
+  readonly at: Instant
   /** The poll interval, which determines when data counts as stale. */
   readonly pollMs?: number
-  readonly agreement: ViewComparison
+  readonly viewComparison: ViewComparison
   /**
    * True if a node with quorum has recently reported the cluster state. Otherwise the model holds only the last known
    * values.
@@ -45,10 +45,10 @@ export type ClusterModel = {
   readonly guests: readonly GuestModel[]
   readonly storages: readonly StorageModel[]
   readonly replication: readonly ReplicationModel[]
-  readonly backups?: TrustedReading<Backups>
+  readonly backups?: TrustedReading<BackupSettings>
   /** All known tasks, newest first. Running tasks have no end time. */
   readonly tasks: readonly Task[]
-  readonly ceph?: TrustedReading<Ceph>
+  readonly ceph?: TrustedReading<CephStatus>
   /** The age and freshness of the newest reading of each kind of cluster-wide data. */
   readonly sections: Readonly<Partial<Record<Section, SectionState>>>
   /** The API endpoints that have not responded successfully yet, with their errors. */
@@ -76,7 +76,7 @@ export type NodeModel = {
   readonly costsQuorum?: boolean
   /** The node's state according to the HA manager: online, maintenance, unknown, fence or gone. */
   readonly haState?: string
-  readonly lrm?: Lrm
+  readonly lrm?: LrmStatus
   /**
    * True if an operator requested maintenance, or the node is present and its LRM is in maintenance, as before a
    * reboot.
@@ -86,7 +86,7 @@ export type NodeModel = {
    * Whether the other nodes list this node as a member. Reports from nodes with quorum take precedence. A standalone
    * node counts as present if it responds. Undefined if unknown.
    */
-  readonly isThere?: boolean
+  readonly isPresent?: boolean
   /** The kind of clean stop, if the last status of the node's local resource manager (LRM) indicates one. */
   readonly stopping?: 'rebooting' | 'shut-down'
   /** The node's entry in the cluster resource list. It is set only while the node is online. */
@@ -95,7 +95,7 @@ export type NodeModel = {
   readonly uptimeS?: number
   readonly version?: string
   readonly kernel?: string
-  readonly updates?: TrustedReading<Updates>
+  readonly updates?: TrustedReading<NodeUpdates>
   readonly rebootRequired?: boolean
   readonly certificates?: TrustedReading<readonly Certificate[]>
   readonly services?: TrustedReading<readonly ServiceState[]>
@@ -103,7 +103,7 @@ export type NodeModel = {
   readonly clockOffsetS?: number
   readonly errors: Readonly<Partial<Record<Section, ReadError>>>
   /** The age in milliseconds of each kind of data that was polled from this node. */
-  readonly ages: Readonly<Partial<Record<Section, number>>>
+  readonly sectionAgesMs: Readonly<Partial<Record<Section, number>>>
 }
 
 export type GuestModel = {
@@ -140,7 +140,7 @@ export type GuestModel = {
   readonly addresses: readonly string[]
   /** The storages that the guest needs. Undefined if they are unknown. */
   readonly needs?: readonly string[]
-  readonly startNeeds?: GuestNeeds
+  readonly startNeeds?: GuestRequirements
   readonly configAgeMs?: number
   /** The creation time in seconds, on the clock of the guest's node. */
   readonly createdS?: number
@@ -166,7 +166,7 @@ export type StorageModel = {
   readonly ageMs: number
 }
 
-export type ReplicationModel = Replication & { readonly ageMs: number; readonly fresh: boolean }
+export type ReplicationModel = ReplicationStatus & { readonly ageMs: number; readonly fresh: boolean }
 
 /**
  * One backup of a guest. The start and end times are those of the whole task. If the backup failed, `status` holds the

@@ -8,21 +8,21 @@ import { readVotes } from '../../clients/proxmox/reading/votes.ts'
 import { scheduleIntervalS } from '../checks/backups/replication-schedule.ts'
 import { type CleanStop, completedCleanStops, mergeCleanStops, updateCleanStopIndicators } from './clean-stops.ts'
 import { buildClusterModel } from './model.ts'
-import { readTasks } from './task-log.ts'
+import { parseTaskList } from './task-log.ts'
 import {
   ago,
   buildClusterViews,
-  config,
+  buildGuestConfig,
   guest,
   lrm,
   NOW,
   nodeStatus,
-  read,
   storage,
   type TestClusterSpec,
   task,
+  timedReading,
 } from './testing/lab.ts'
-import { activeAlertKeys, evaluateClusterRules, ruleContextOf } from './testing/scene.ts'
+import { activeAlertKeys, buildClusterFacts, evaluateClusterRules } from './testing/run-checks.ts'
 import type { ClusterViews, NodeView, TimedReading } from './types.ts'
 
 const model = (spec: TestClusterSpec = {}) => buildClusterModel(buildClusterViews(spec), NOW)
@@ -44,7 +44,7 @@ describe('stale rows', () => {
     const recovered = [guest(100, 'pve1')]
     const specs = {
       ...cutOff3,
-      pve3: { sees: ['pve3'], ageS: 1, view: { resources: read({ guests, nodes: [], storages: [] }, 1) } },
+      pve3: { sees: ['pve3'], ageS: 1, view: { resources: timedReading({ guests, nodes: [], storages: [] }, 1) } },
     }
     expect(model({ specs, guests: recovered }).guests).toMatchObject([{ node: 'pve1', running: true }])
   })
@@ -70,7 +70,7 @@ describe('the model', () => {
   it('the model merges the row, configuration and HA state of a guest', () => {
     const ha = { services: [{ sid: 'vm:100', node: 'pve1', state: 'started', requestState: 'started' }] }
     const configs = {
-      'qemu/100': config({
+      'qemu/100': buildGuestConfig({
         order: 3,
         upS: 5,
         agent: true,
@@ -100,7 +100,7 @@ describe('the model', () => {
   it("the model has each node's quorum cost, clock offset and data age", () => {
     const specs = {
       ...dead3,
-      pve2: { ...without3, view: { own: read(nodeStatus({ clockS: 103.5, clockOursS: 100 })) } },
+      pve2: { ...without3, view: { own: timedReading(nodeStatus({ clockS: 103.5, clockOursS: 100 })) } },
     }
     expect(node({ specs }, 'pve2')).toMatchObject({
       costsQuorum: true,
@@ -108,34 +108,34 @@ describe('the model', () => {
       standing: 'fresh',
       asked: true,
     })
-    expect(node({ specs }, 'pve2')?.ages).toMatchObject({ status: 5000, node: 5000 })
+    expect(node({ specs }, 'pve2')?.sectionAgesMs).toMatchObject({ status: 5000, node: 5000 })
     expect(node({ specs }, 'pve3')?.costsQuorum).toBeUndefined()
   })
 
   it('the QDevice counts as failed if one node has lost it', () => {
-    const lost = { view: { qdevice: read({ state: 'failed' as const, words: 'Connect failed' }) } }
+    const lost = { view: { qdevice: timedReading({ state: 'failed' as const, words: 'Connect failed' }) } }
     const specs = { pve2: lost }
-    expect(model({ specs, view: { qdevice: read({ state: 'connected', words: 'Connected' }) } }).qdevice).toMatchObject(
-      { node: 'pve2' },
-    )
+    expect(
+      model({ specs, view: { qdevice: timedReading({ state: 'connected', words: 'Connected' }) } }).qdevice,
+    ).toMatchObject({ node: 'pve2' })
   })
 
   it('a node that reports no QDevice while another has one counts as having a dead daemon', () => {
     const one = { state: 'connected' as const, words: 'Connected', algorithm: 'Fifty-Fifty split', host: 'qnetd' }
-    const dead = { pve2: { view: { qdevice: read({ state: 'none' as const, words: 'none' }, 1) } } }
-    const result = model({ nodes: ['pve1', 'pve2'], specs: dead, view: { qdevice: read(one) } })
+    const dead = { pve2: { view: { qdevice: timedReading({ state: 'none' as const, words: 'none' }, 1) } } }
+    const result = model({ nodes: ['pve1', 'pve2'], specs: dead, view: { qdevice: timedReading(one) } })
     expect(result.qdevice).toMatchObject({ node: 'pve2', value: { state: 'failed', host: 'qnetd' } })
     expect(result.margin).toMatchObject({ qdevice: 'failed', expectedVotes: 3, presentVotes: 2, survivesFailures: 0 })
   })
 
   it('a QDevice that was just removed counts as removed, even before every node has been polled', () => {
     const since = (seconds: number) => ({ since: { qdevice: ago(seconds) } })
-    const before = read({ state: 'connected' as const, words: 'Connected' }, 50)
-    const after = { ...read({ state: 'none' as const, words: 'none' }, 3), ...since(3) }
+    const before = timedReading({ state: 'connected' as const, words: 'Connected' }, 50)
+    const after = { ...timedReading({ state: 'none' as const, words: 'none' }, 3), ...since(3) }
     const specs = { pve2: { view: { qdevice: after } } }
     expect(model({ specs, view: { qdevice: before } }).qdevice?.value.state).toBe('none')
     // The node still has a QDevice at the next poll, so the other node's daemon is dead.
-    const still = read({ state: 'connected' as const, words: 'Connected' }, 1)
+    const still = timedReading({ state: 'connected' as const, words: 'Connected' }, 1)
     const later = { pve2: { view: { qdevice: { ...after, ...since(63) } } } }
     expect(model({ specs: later, view: { qdevice: still } }).qdevice?.value.state).toBe('failed')
   })
@@ -151,7 +151,7 @@ describe('the model', () => {
       usedBytes: 0,
       totalBytes: 0,
     }
-    const specs = { pve1: { view: { storage: read([own, { ...own, storage: 'off', enabled: false }]) } } }
+    const specs = { pve1: { view: { storage: timedReading([own, { ...own, storage: 'off', enabled: false }]) } } }
     const rows = [storage('pve1', 'nfs'), storage('pve1', 'off'), storage('pve2', 'nfs')]
     expect(model({ specs, storages: rows }).storages).toMatchObject([
       { node: 'pve1', storage: 'nfs', active: false, totalBytes: 100 },
@@ -248,7 +248,7 @@ describe('the recorded cluster', () => {
       qdevice: put(readQDevice(answer(kind, 'cluster_config_qdevice'))),
       ha: put(readHa(answer(kind, 'cluster_ha_status_current'), undefined)),
       resources: put(readResources(answer(kind, 'cluster_resources'))),
-      tasks: put(readTasks(answer(kind, 'cluster_tasks'))),
+      tasks: put(parseTaskList(answer(kind, 'cluster_tasks'))),
       errors: {},
     }
     return { cluster: 'home', ownName: 'lab', views: { pve1: view }, unreached: {} }
@@ -273,7 +273,7 @@ describe('the recorded cluster', () => {
       ['pve2', true],
       ['pve3', false],
     ])
-    const alerts = activeAlertKeys(evaluateClusterRules(ruleContextOf(recorded('nodedown')), []).findings)
+    const alerts = activeAlertKeys(evaluateClusterRules(buildClusterFacts(recorded('nodedown')), []).findings)
     expect(alerts).toContain('PveNodeOffline home/pve3')
     expect(alerts).not.toContain('PveMarginZero home')
   })

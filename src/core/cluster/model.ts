@@ -1,52 +1,52 @@
 import type { QDevice } from '../state/features/update-observation.ts'
-import type { At } from '../time.ts'
+import type { Instant } from '../time.ts'
 import { compareViews, type ViewQuality } from './agreement.ts'
 import { lastGoodBackups } from './backup-results.ts'
+import { DEFAULT_POLL_MS } from './freshness.ts'
+import { buildGuestModels } from './guest-models.ts'
+import type { ClusterModel, ReplicationModel, SectionState } from './model-types.ts'
+import { buildNodeModels } from './node-models.ts'
+import { mergeQdeviceReadings } from './qdevice.ts'
+import { marginWithPartialQdevice } from './quorum-margin.ts'
+import { SECTIONS } from './sections.ts'
+import { buildStorageModels } from './storage-models.ts'
+import { mergeTaskLists } from './tasks.ts'
 import {
+  getNodeReading,
   newestTrustedReading,
-  readingOfNode,
   type TrustedReading,
   type ViewContext,
   type ViewField,
   type ViewFieldValue,
-} from './believed.ts'
-import { DEFAULT_POLL_MS } from './freshness.ts'
-import { buildGuestModels } from './judge-guests.ts'
-import { buildNodeModels } from './judge-nodes.ts'
-import { buildStorageModels } from './judge-storages.ts'
-import { marginWithPartialQdevice } from './margin.ts'
-import type { ClusterModel, ReplicationModel, SectionState } from './model-types.ts'
-import { combinedQdevice } from './qdevice.ts'
-import { SECTIONS } from './sections.ts'
-import { mergeTaskLists } from './tasks.ts'
+} from './trusted-readings.ts'
 import type { ClusterViews, HaStatus, Section } from './types.ts'
 
 /**
  * Compares and merges the views of a cluster's nodes into the model that the UI, metrics, alerts and safety checks use.
  */
-export function buildClusterModel(views: ClusterViews, now: At, pollMs = DEFAULT_POLL_MS): ClusterModel {
-  const agreement = compareViews(views, now, pollMs)
-  const asked: ViewContext = { views, agreement, now, pollMs }
-  const trusted = agreement.believed !== undefined
-  const believed = views.views[agreement.believed ?? '']?.status?.value
+export function buildClusterModel(views: ClusterViews, now: Instant, pollMs = DEFAULT_POLL_MS): ClusterModel {
+  const viewComparison = compareViews(views, now, pollMs)
+  const asked: ViewContext = { views, viewComparison, now, pollMs }
+  const trusted = viewComparison.believed !== undefined
+  const believed = views.views[viewComparison.believed ?? '']?.status?.value
   const online = new Set(believed?.members.filter((member) => member.online).map(({ name }) => name))
   const isOnline = (node: string) => online.has(node)
   const ha = newestTrustedReading(asked, 'ha')
-  const qdevices = qdevicesOf(asked, isOnline)
-  const qdevice = combinedQdevice(qdevices) ?? newestTrustedReading(asked, 'qdevice')
+  const qdevices = listQdeviceReadings(asked, isOnline)
+  const qdevice = mergeQdeviceReadings(qdevices) ?? newestTrustedReading(asked, 'qdevice')
   const resources = newestTrustedReading(asked, 'resources') ?? lastKnownReading(asked, 'resources')
   const backups = newestTrustedReading(asked, 'backups')
   const tasks = mergeTaskLists(asked, isOnline)
   const guests = buildGuestModels({ asked, resources, isOnline, ha, backups, tasks, lastGood: lastGoodBackups(tasks) })
   const votes = newestTrustedReading(asked, 'votes')?.value
-  const connected = qdevices.filter(({ value }) => value.state === 'connected').length
-  const margin = believed && marginWithPartialQdevice(believed, votes, qdevice?.value, connected)
+  const connectedCount = qdevices.filter(({ value }) => value.state === 'connected').length
+  const margin = believed && marginWithPartialQdevice(believed, votes, qdevice?.value, connectedCount)
   return {
     cluster: views.cluster,
     ownName: views.ownName,
     at: now,
     pollMs,
-    agreement,
+    viewComparison,
     trusted,
     margin,
     votes,
@@ -59,7 +59,7 @@ export function buildClusterModel(views: ClusterViews, now: At, pollMs = DEFAULT
     backups,
     tasks,
     ceph: newestTrustedReading(asked, 'ceph'),
-    sections: sectionStatesOf(asked),
+    sections: buildSectionStates(asked),
     unreached: views.unreached,
   }
 }
@@ -68,10 +68,13 @@ export function buildClusterModel(views: ClusterViews, now: At, pollMs = DEFAULT
  * Returns the QDevice state that each online node reports. Offline nodes are ignored, because their QDevice daemon was
  * already stopped when they were last polled.
  */
-function qdevicesOf(asked: ViewContext, isOnline: (node: string) => boolean): readonly TrustedReading<QDevice>[] {
-  return Object.values(asked.views.views)
-    .filter(({ node }) => isOnline(node) && asked.agreement.views[node]?.standing === 'fresh')
-    .flatMap((view) => readingOfNode(asked, view, 'qdevice') ?? [])
+function listQdeviceReadings(
+  context: ViewContext,
+  isOnline: (node: string) => boolean,
+): readonly TrustedReading<QDevice>[] {
+  return Object.values(context.views.views)
+    .filter(({ node }) => isOnline(node) && context.viewComparison.views[node]?.standing === 'fresh')
+    .flatMap((view) => getNodeReading(context, view, 'qdevice') ?? [])
     .filter(({ fresh }) => fresh)
 }
 
@@ -79,49 +82,51 @@ function qdevicesOf(asked: ViewContext, isOnline: (node: string) => boolean): re
  * Returns the HA status from a responding node. It prefers a node with quorum, because the data of the others no longer
  * changes.
  */
-function lastKnownHaStatus(asked: ViewContext): HaStatus | undefined {
-  const reported = (wanted: ViewQuality) =>
-    Object.values(asked.views.views)
-      .filter(({ node, errors }) => asked.agreement.views[node]?.standing === wanted && errors.status === undefined)
-      .flatMap((view) => readingOfNode(asked, view, 'ha') ?? [])
+function lastKnownHaStatus(context: ViewContext): HaStatus | undefined {
+  const findNewestReading = (quality: ViewQuality) =>
+    Object.values(context.views.views)
+      .filter(
+        ({ node, errors }) => context.viewComparison.views[node]?.standing === quality && errors.status === undefined,
+      )
+      .flatMap((view) => getNodeReading(context, view, 'ha') ?? [])
       .filter(({ fresh }) => fresh)
       .sort((a, b) => a.ageMs - b.ageMs)[0]
-  return (reported('fresh') ?? reported('no-quorum'))?.value
+  return (findNewestReading('fresh') ?? findNewestReading('no-quorum'))?.value
 }
 
 /** Returns the newest reading from any node. It is shown as the last known value when no node has quorum. */
 function lastKnownReading<F extends ViewField>(
-  asked: ViewContext,
+  context: ViewContext,
   field: F,
 ): TrustedReading<ViewFieldValue<F>> | undefined {
-  const reported = Object.values(asked.views.views).flatMap((view) => readingOfNode(asked, view, field) ?? [])
-  return reported.sort((a, b) => a.ageMs - b.ageMs)[0]
+  const readings = Object.values(context.views.views).flatMap((view) => getNodeReading(context, view, field) ?? [])
+  return readings.sort((a, b) => a.ageMs - b.ageMs)[0]
 }
 
 /**
  * Merges the replication jobs of all nodes. A job is reported by its source node, which changes on migration, so the
  * newest report is used.
  */
-function mergeReplicationJobs(asked: ViewContext): readonly ReplicationModel[] {
+function mergeReplicationJobs(context: ViewContext): readonly ReplicationModel[] {
   const jobs = new Map<string, ReplicationModel>()
-  for (const view of Object.values(asked.views.views)) {
-    const reported = readingOfNode(asked, view, 'replication')
-    if (reported === undefined) continue
-    for (const job of reported.value) {
-      const known = jobs.get(job.id)
-      if (known === undefined || reported.ageMs < known.ageMs) {
-        jobs.set(job.id, { ...job, ageMs: reported.ageMs, fresh: reported.fresh })
+  for (const view of Object.values(context.views.views)) {
+    const reading = getNodeReading(context, view, 'replication')
+    if (reading === undefined) continue
+    for (const job of reading.value) {
+      const existing = jobs.get(job.id)
+      if (existing === undefined || reading.ageMs < existing.ageMs) {
+        jobs.set(job.id, { ...job, ageMs: reading.ageMs, fresh: reading.fresh })
       }
     }
   }
   return [...jobs.values()].sort((a, b) => (a.id < b.id ? -1 : 1))
 }
 
-function sectionStatesOf(asked: ViewContext): ClusterModel['sections'] {
+function buildSectionStates(context: ViewContext): ClusterModel['sections'] {
   const states = SECTIONS.flatMap((section: Section) => {
-    const reported = newestTrustedReading(asked, section === 'node' ? 'own' : section)
+    const reading = newestTrustedReading(context, section === 'node' ? 'own' : section)
     const state: SectionState =
-      reported === undefined ? { fresh: false } : { node: reported.node, ageMs: reported.ageMs, fresh: reported.fresh }
+      reading === undefined ? { fresh: false } : { node: reading.node, ageMs: reading.ageMs, fresh: reading.fresh }
     return [[section, state] as const]
   })
   return Object.fromEntries(states)

@@ -1,6 +1,6 @@
 import type { EventCode } from '../codes.ts'
-import { asClause } from '../phrase.ts'
-import { parseLine } from '../reboots/journal-line.ts'
+import { asClause } from '../format.ts'
+import { parseJournalLine } from '../reboots/journal-line.ts'
 
 const NODE_PACKAGE_NAME = 'proxmox-watchdog-node'
 const MAX_MESSAGE_LENGTH = 500
@@ -18,12 +18,12 @@ const EVENT_CODES_BY_PREFIX: readonly (readonly [RegExp, EventCode])[] = [
 ]
 
 /** Extracts the node package's reports from journal lines. Returns the newest of each kind, in journal order. */
-export function nodeReports(node: string, lines: readonly string[]): { code: EventCode; sentence: string }[] {
+export function parseNodeReports(node: string, lines: readonly string[]): { code: EventCode; sentence: string }[] {
   const newest = new Map<EventCode, string>()
   for (const text of lines) {
-    const line = text.includes(NODE_PACKAGE_NAME) ? parseLine(text) : undefined
+    const line = text.includes(NODE_PACKAGE_NAME) ? parseJournalLine(text) : undefined
     if (line?.identifier !== NODE_PACKAGE_NAME) continue
-    const code = EVENT_CODES_BY_PREFIX.find(([start]) => start.test(line.message))?.[1]
+    const code = EVENT_CODES_BY_PREFIX.find(([prefix]) => prefix.test(line.message))?.[1]
     if (code === undefined) continue
     newest.delete(code)
     newest.set(code, `On ${node}, the ${asClause(line.message.slice(0, MAX_MESSAGE_LENGTH).replace(':', ''))}.`)

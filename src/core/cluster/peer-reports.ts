@@ -1,36 +1,39 @@
-import type { PeerReports, UnseenVotes } from '../state/types.ts'
+import type { PeerReports, UnreachableVotes } from '../state/types.ts'
 import { elapsedMs } from '../time.ts'
 import type { RatedView } from './agreement.ts'
-import { expectedVotes } from './margin.ts'
+import { FIRST_READ_KEY, memberFactKey } from './change-times.ts'
 import type { ClusterModel } from './model-types.ts'
-import { FIRST_READ_KEY, memberFactKey } from './since.ts'
+import { computeExpectedVotes } from './quorum-margin.ts'
 import type { ClusterViews, NodeView } from './types.ts'
 
 /** If a node had been offline this long when quorum was lost, it is assumed to still be offline. */
-const LONG_OFFLINE_MS = 600_000
+const ASSUME_OFFLINE_AFTER_MS = 600_000
 
 /**
  * Summarizes what the other nodes report about `node`. `hostOf` maps a node to its configured host, and `stopped`
  * reports whether a node was shut down cleanly.
  */
-export function peerReportOn(
+export function summarizePeerReports(
   node: string,
   model: ClusterModel,
   views: ClusterViews,
-  hostOf: (node: string) => string | undefined,
-  stopped: (node: string) => boolean,
+  getHost: (node: string) => string | undefined,
+  isCleanlyStopped: (node: string) => boolean,
 ): PeerReports {
-  const others = Object.values(model.agreement.views).filter((view) => view.node !== node)
-  const quorate = others.filter(({ standing }) => standing === 'fresh')
-  const heard = quorate.length > 0 ? quorate : others.filter(({ standing }) => standing === 'no-quorum')
-  const newest = heard.toSorted((a, b) => (a.ageMs ?? 0) - (b.ageMs ?? 0))[0]
-  const isLost = quorate.length === 0 && heard.length > 0
-  const rivals = isLost ? countUnseenVotes(node, heard, model, views, hostOf, stopped) : undefined
+  const peerViews = Object.values(model.viewComparison.views).filter((view) => view.node !== node)
+  const quorateViews = peerViews.filter(({ standing }) => standing === 'fresh')
+  const respondingViews =
+    quorateViews.length > 0 ? quorateViews : peerViews.filter(({ standing }) => standing === 'no-quorum')
+  const newest = respondingViews.toSorted((a, b) => (a.ageMs ?? 0) - (b.ageMs ?? 0))[0]
+  const isQuorumLost = quorateViews.length === 0 && respondingViews.length > 0
+  const unreachableVotes = isQuorumLost
+    ? countUnreachableVotes(node, respondingViews, model, views, getHost, isCleanlyStopped)
+    : undefined
   return {
     at: newest?.at,
-    quorate: quorate.length > 0,
-    seenBy: heard.filter(({ sees }) => sees.includes(node)).map((view) => view.node),
-    elsewhere: rivals,
+    quorate: quorateViews.length > 0,
+    seenBy: respondingViews.filter(({ sees }) => sees.includes(node)).map((view) => view.node),
+    elsewhere: unreachableVotes,
   }
 }
 
@@ -39,34 +42,39 @@ export function peerReportOn(
  * either, the whole cluster has lost it until a node returns. If they can, the responding nodes may be the isolated
  * side.
  */
-function countUnseenVotes(
+function countUnreachableVotes(
   node: string,
-  heard: readonly RatedView[],
+  respondingViews: readonly RatedView[],
   { nodes }: ClusterModel,
   { views }: ClusterViews,
-  hostOf: (node: string) => string | undefined,
-  stopped: (node: string) => boolean,
-): UnseenVotes | undefined {
-  const all = Object.values(views)
-  const witnesses = heard.flatMap((view) => views[view.node] ?? [])
+  getHost: (node: string) => string | undefined,
+  isCleanlyStopped: (node: string) => boolean,
+): UnreachableVotes | undefined {
+  const nodeViews = Object.values(views)
+  const respondingNodeViews = respondingViews.flatMap((view) => views[view.node] ?? [])
   // The votes cannot be counted until the vote configuration and the QDevice status have been read.
-  if (!all.some((view) => isSectionRead(view, 'votes')) || !witnesses.every((view) => isSectionRead(view, 'qdevice')))
+  if (
+    !nodeViews.some((view) => isSectionRead(view, 'votes')) ||
+    !respondingNodeViews.every((view) => isSectionRead(view, 'qdevice'))
+  )
     return undefined
   // The votes of the nodes and of the QDevice come from corosync.conf, so they are valid even without quorum.
-  const votes = all.flatMap((view) => view.votes ?? []).toSorted((a, b) => elapsedMs(a.at, b.at))[0]?.value ?? []
-  const device = all.flatMap(({ qdevice }) => qdevice?.value ?? []).find(({ state }) => state !== 'none')
-  const names = new Set([...nodes.map(({ name }) => name), ...votes.map((each) => each.node)])
-  const { neededVotes, votesOf, qdeviceVotes } = expectedVotes([...names], votes, device)
+  const votes = nodeViews.flatMap((view) => view.votes ?? []).toSorted((a, b) => elapsedMs(a.at, b.at))[0]?.value ?? []
+  const device = nodeViews.flatMap(({ qdevice }) => qdevice?.value ?? []).find(({ state }) => state !== 'none')
+  const names = new Set([...nodes.map(({ name }) => name), ...votes.map((entry) => entry.node)])
+  const { neededVotes, votesOf, qdeviceVotes } = computeExpectedVotes([...names], votes, device)
   // A node counts as present only if all responding nodes see it. Otherwise it may be on the other side of a network
   // partition.
-  const isThere = (name: string) => heard.every(({ node: own, sees }) => own === name || sees.includes(name))
-  const isOff = (name: string) => stopped(name) || witnesses.some((view) => wasOfflineBeforeQuorumLoss(view, name))
-  const missing = [...names].filter((name) => name === node || !isThere(name))
+  const isPresent = (name: string) =>
+    respondingViews.every(({ node: reportingNode, sees }) => reportingNode === name || sees.includes(name))
+  const isOff = (name: string) =>
+    isCleanlyStopped(name) || respondingNodeViews.some((view) => wasOfflineBeforeQuorumLoss(view, name))
+  const missingNodes = [...names].filter((name) => name === node || !isPresent(name))
   const hosts: Record<string, number> = {}
   const others: Record<string, number> = {}
   const awayBefore: string[] = []
-  for (const name of missing) {
-    const host = hostOf(name)
+  for (const name of missingNodes) {
+    const host = getHost(name)
     const wasOff = name !== node && isOff(name)
     if (host !== undefined) hosts[host] = votesOf(name)
     else if (!wasOff) others[name] = votesOf(name)
@@ -74,9 +82,9 @@ function countUnseenVotes(
   }
   // The QDevice's votes are left out if every node that may still be running last reported having no connection to the
   // QDevice.
-  const rest = missing.filter((name) => name === node || !isOff(name))
-  const isLost = [...witnesses, ...rest.map((name) => views[name])].every(hasNoQdevice)
-  if (device !== undefined && !isLost) others['the QDevice'] = qdeviceVotes
+  const possiblyRunningNodes = missingNodes.filter((name) => name === node || !isOff(name))
+  const isQdeviceLost = [...respondingNodeViews, ...possiblyRunningNodes.map((name) => views[name])].every(hasNoQdevice)
+  if (device !== undefined && !isQdeviceLost) others['the QDevice'] = qdeviceVotes
   return { neededVotes, hosts, awayBefore, others }
 }
 
@@ -91,8 +99,8 @@ function hasNoQdevice(view: NodeView | undefined): boolean {
 
 /** Reports whether the polled node saw the named node go offline long before it lost quorum itself. */
 function wasOfflineBeforeQuorumLoss({ status }: NodeView, name: string): boolean {
-  const lostAt = status?.since?.quorum
-  const awayAt = status?.since?.[memberFactKey(name)] ?? status?.since?.[FIRST_READ_KEY]
-  if (status?.value.quorate !== false || lostAt === undefined || awayAt === undefined) return false
-  return elapsedMs(awayAt, lostAt) >= LONG_OFFLINE_MS
+  const quorumLostAt = status?.since?.quorum
+  const offlineAt = status?.since?.[memberFactKey(name)] ?? status?.since?.[FIRST_READ_KEY]
+  if (status?.value.quorate !== false || quorumLostAt === undefined || offlineAt === undefined) return false
+  return elapsedMs(offlineAt, quorumLostAt) >= ASSUME_OFFLINE_AFTER_MS
 }

@@ -1,23 +1,32 @@
 import { expect, test } from 'vitest'
+import { withChangeTimes } from './change-times.ts'
 import { updateCleanStopIndicators } from './clean-stops.ts'
-import { clusterWideMargin } from './margin.ts'
+import { describeCriticalTasksByNode } from './critical-tasks.ts'
 import { buildClusterModel } from './model.ts'
-import { withChangeTimes } from './since.ts'
-import { buildClusterViews, haStatus, lrm, NOW, nodeStatus, read, type TestClusterSpec, task } from './testing/lab.ts'
-import { activeAlertKeys, findingsIn } from './testing/scene.ts'
-import { uninterruptibleTasks } from './uncut-tasks.ts'
+import { clusterWideMargin } from './quorum-margin.ts'
+import {
+  buildClusterViews,
+  haStatus,
+  lrm,
+  NOW,
+  nodeStatus,
+  type TestClusterSpec,
+  task,
+  timedReading,
+} from './testing/lab.ts'
+import { activeAlertKeys, evaluateClusterFindings } from './testing/run-checks.ts'
 
 const model = (spec: TestClusterSpec) => buildClusterModel(buildClusterViews(spec), NOW)
-const connected = { qdevice: read({ state: 'connected', algorithm: 'LMS', words: 'Connected' } as const) }
-const stopped = { qdevice: read({ state: 'none', words: 'none' } as const) }
+const connected = { qdevice: timedReading({ state: 'connected', algorithm: 'LMS', words: 'Connected' } as const) }
+const stopped = { qdevice: timedReading({ state: 'none', words: 'none' } as const) }
 const STOPPED_ON_PVE2 = { view: connected, specs: { pve2: { view: stopped } } }
 
 test('a QDevice daemon that is stopped on one node of three takes no votes from the cluster', () => {
   const judged = model(STOPPED_ON_PVE2)
   expect(clusterWideMargin(judged)).toMatchObject({ presentVotes: 5, missingVotes: 0, survivesFailures: 1 })
-  expect(activeAlertKeys(findingsIn(STOPPED_ON_PVE2))).toEqual(['PveQDeviceDown home'])
+  expect(activeAlertKeys(evaluateClusterFindings(STOPPED_ON_PVE2))).toEqual(['PveQDeviceDown home'])
   // pve2 itself would lose quorum with the next failure, so no node may be taken down on purpose.
-  expect(judged.margin).toMatchObject({ qdevice: 'failed', losingCosts: { pve1: true } })
+  expect(judged.margin).toMatchObject({ qdevice: 'failed', isQuorumCritical: { pve1: true } })
 })
 
 test('the QDevice is not reported for a node that is shutting down, has left or has just booted', () => {
@@ -25,12 +34,12 @@ test('the QDevice is not reported for a node that is shutting down, has left or 
   const left = { view: connected, specs: { pve1: others, pve3: others, pve2: { view: stopped, ageS: 20 } } }
   const booted = {
     view: connected,
-    specs: { pve2: { view: { ...stopped, own: read({ ...nodeStatus(), uptimeS: 30 }) } } },
+    specs: { pve2: { view: { ...stopped, own: timedReading({ ...nodeStatus(), uptimeS: 30 }) } } },
   }
   expect(model(left).qdevice?.value.state).toBe('connected')
-  expect(activeAlertKeys(findingsIn(booted))).toEqual([])
-  expect(activeAlertKeys(findingsIn({ ...STOPPED_ON_PVE2, tasks: [task('stopall', 'pve2')] }))).toEqual([])
-  expect(activeAlertKeys(findingsIn(STOPPED_ON_PVE2, [], { nodesExpectedDown: ['pve2'] }))).toEqual([])
+  expect(activeAlertKeys(evaluateClusterFindings(booted))).toEqual([])
+  expect(activeAlertKeys(evaluateClusterFindings({ ...STOPPED_ON_PVE2, tasks: [task('stopall', 'pve2')] }))).toEqual([])
+  expect(activeAlertKeys(evaluateClusterFindings(STOPPED_ON_PVE2, [], { nodesExpectedDown: ['pve2'] }))).toEqual([])
 })
 
 const haWith = (mode: string, maintenanceWanted: string[]) =>
@@ -40,10 +49,10 @@ test('an LRM that still reports a maintenance that was just withdrawn is not reb
   const withdrawn = (agoS: number) => {
     const change = withChangeTimes(
       'ha',
-      read(haWith('maintenance', ['pve2']), 200),
-      read(haWith('maintenance', []), agoS),
+      timedReading(haWith('maintenance', ['pve2']), 200),
+      timedReading(haWith('maintenance', []), agoS),
     )
-    return model({ view: { ha: withChangeTimes('ha', change, read(change.value)) } })
+    return model({ view: { ha: withChangeTimes('ha', change, timedReading(change.value)) } })
   }
   expect(updateCleanStopIndicators({}, withdrawn(20))).toEqual({})
   expect(updateCleanStopIndicators({}, withdrawn(90))).toMatchObject({ pve2: { kind: 'rebooting' } })
@@ -56,7 +65,7 @@ test('a sign of a reboot ends when the LRM leaves maintenance on a node that nev
 })
 
 test('a bulk migration blocks power cuts', () => {
-  expect(uninterruptibleTasks(model({ tasks: [task('bulk-migrate', 'pve1')] })).pve1).toMatch(
+  expect(describeCriticalTasksByNode(model({ tasks: [task('bulk-migrate', 'pve1')] })).pve1).toMatch(
     /a migration of several guests/,
   )
 })

@@ -1,9 +1,9 @@
 import type { QDevice } from '../state/features/update-observation.ts'
 import { elapsedMs } from '../time.ts'
-import { reportedConcurrently } from './since.ts'
+import { areReadingsConcurrent } from './change-times.ts'
 import type { TimedReading } from './types.ts'
 
-export const QDEVICE_DAEMON_STOPPED = 'corosync-qdevice is not running there'
+export const QDEVICE_STOPPED_MESSAGE = 'corosync-qdevice is not running there'
 
 export type QDeviceReading = TimedReading<QDevice> & { readonly node: string }
 
@@ -13,16 +13,16 @@ export type QDeviceReading = TimedReading<QDevice> & { readonly node: string }
  * PVE/API2/ClusterConfig.pm returns `{}` without the socket). That response is therefore accepted only if no other node
  * reports a QDevice.
  */
-export function combinedQdevice<W extends QDeviceReading>(readings: readonly W[]): W | undefined {
+export function mergeQdeviceReadings<W extends QDeviceReading>(readings: readonly W[]): W | undefined {
   const failed = readings.find(({ value }) => value.state === 'failed')
   if (failed !== undefined) return failed
-  const having = readings.filter(({ value }) => value.state !== 'none')
-  for (const dead of readings.filter(({ value }) => value.state === 'none')) {
+  const readingsWithDevice = readings.filter(({ value }) => value.state !== 'none')
+  for (const emptyReading of readings.filter(({ value }) => value.state === 'none')) {
     // Compare only reports from the same time, because some nodes may not have been polled since the QDevice was added
     // or removed.
-    const device = having.find((other) => reportedConcurrently(dead, other, 'qdevice'))
-    if (device === undefined) continue
-    return { ...dead, value: { ...device.value, state: 'failed', words: QDEVICE_DAEMON_STOPPED } }
+    const deviceReading = readingsWithDevice.find((other) => areReadingsConcurrent(emptyReading, other, 'qdevice'))
+    if (deviceReading === undefined) continue
+    return { ...emptyReading, value: { ...deviceReading.value, state: 'failed', words: QDEVICE_STOPPED_MESSAGE } }
   }
   return readings.toSorted((a, b) => elapsedMs(a.at, b.at))[0]
 }

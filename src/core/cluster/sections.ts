@@ -13,30 +13,30 @@ export type RequiredPrivilege = {
   readonly until?: number
 }
 
-const CLUSTER: RequiredPrivilege = { path: '/', anyOf: ['Sys.Audit'], below: false }
-const NODES: RequiredPrivilege = { path: '/nodes', anyOf: ['Sys.Audit'], below: true }
-const GUESTS: RequiredPrivilege = { path: '/vms', anyOf: ['VM.Audit'], below: true }
-const STORAGES: RequiredPrivilege = { path: '/storage', anyOf: ['Datastore.Audit'], below: true }
+const CLUSTER_AUDIT: RequiredPrivilege = { path: '/', anyOf: ['Sys.Audit'], below: false }
+const NODE_AUDIT: RequiredPrivilege = { path: '/nodes', anyOf: ['Sys.Audit'], below: true }
+const GUEST_AUDIT: RequiredPrivilege = { path: '/vms', anyOf: ['VM.Audit'], below: true }
+const STORAGE_AUDIT: RequiredPrivilege = { path: '/storage', anyOf: ['Datastore.Audit'], below: true }
 
 /** A length of time, as a multiple of the poll interval or in minutes. */
-export type PollSpan = { readonly polls: number } | { readonly minutes: number }
+export type PollDuration = { readonly polls: number } | { readonly minutes: number }
 
 /**
  * Each lane is a separate polling loop that requests its sections one at a time. Lanes run in parallel, so that slow
  * requests do not delay quick ones.
  */
-export const LANES = ['quick', 'steady', 'slow'] as const
-export type Lane = (typeof LANES)[number]
+export const POLL_LANES = ['quick', 'steady', 'slow'] as const
+export type PollLane = (typeof POLL_LANES)[number]
 
 type SectionDeclaration = {
   /** A description of the data, which completes the message "Cannot read ...". */
   readonly what: string
   /** Whether each node reports only on itself, or any node with quorum reports on the whole cluster. */
-  readonly describes: 'node' | 'cluster'
-  readonly lane: Lane
-  readonly every: PollSpan
+  readonly dataScope: 'node' | 'cluster'
+  readonly lane: PollLane
+  readonly every: PollDuration
   /** The age at which a value becomes stale. */
-  readonly maxAge: PollSpan
+  readonly maxAge: PollDuration
   /** Marks a cluster-wide section that is expensive to read. It is polled on only one node, preferably with quorum. */
   readonly once?: true
   /** Delays the first poll by up to a minute, to avoid a burst of requests at startup. */
@@ -44,54 +44,93 @@ type SectionDeclaration = {
   readonly needs: readonly RequiredPrivilege[]
 }
 
-const polled = (lane: Lane, polls: number, maxPolls: number) => ({
+const scheduleInPolls = (lane: PollLane, polls: number, maxPolls: number) => ({
   lane,
   every: { polls },
   maxAge: { polls: maxPolls },
 })
-const rarely = (minutes: number, maxMinutes: number) =>
+const scheduleInMinutes = (minutes: number, maxMinutes: number) =>
   ({ lane: 'slow', every: { minutes }, maxAge: { minutes: maxMinutes } }) as const
 
-const DECLARATIONS = {
-  version: { what: 'the version', describes: 'node', ...rarely(10, 120), needs: [] },
-  status: { what: 'the membership', describes: 'cluster', ...polled('quick', 1, 4), needs: [CLUSTER] },
-  votes: { what: 'the votes', describes: 'cluster', ...polled('steady', 4, 16), once: true, needs: [CLUSTER] },
-  qdevice: { what: 'the QDevice', describes: 'cluster', ...polled('steady', 4, 16), needs: [CLUSTER] },
-  ha: { what: 'the HA status', describes: 'cluster', ...polled('quick', 1, 4), needs: [CLUSTER] },
-  resources: { what: 'the guests', describes: 'cluster', ...polled('quick', 1, 4), needs: [NODES, GUESTS, STORAGES] },
-  tasks: { what: 'the tasks', describes: 'cluster', ...polled('steady', 2, 8), needs: [CLUSTER] },
+const SECTION_DECLARATIONS = {
+  version: { what: 'the version', dataScope: 'node', ...scheduleInMinutes(10, 120), needs: [] },
+  status: { what: 'the membership', dataScope: 'cluster', ...scheduleInPolls('quick', 1, 4), needs: [CLUSTER_AUDIT] },
+  votes: {
+    what: 'the votes',
+    dataScope: 'cluster',
+    ...scheduleInPolls('steady', 4, 16),
+    once: true,
+    needs: [CLUSTER_AUDIT],
+  },
+  qdevice: { what: 'the QDevice', dataScope: 'cluster', ...scheduleInPolls('steady', 4, 16), needs: [CLUSTER_AUDIT] },
+  ha: { what: 'the HA status', dataScope: 'cluster', ...scheduleInPolls('quick', 1, 4), needs: [CLUSTER_AUDIT] },
+  resources: {
+    what: 'the guests',
+    dataScope: 'cluster',
+    ...scheduleInPolls('quick', 1, 4),
+    needs: [NODE_AUDIT, GUEST_AUDIT, STORAGE_AUDIT],
+  },
+  tasks: { what: 'the tasks', dataScope: 'cluster', ...scheduleInPolls('steady', 2, 8), needs: [CLUSTER_AUDIT] },
   backups: {
     what: 'the backup jobs',
-    describes: 'cluster',
-    ...rarely(5, 30),
+    dataScope: 'cluster',
+    ...scheduleInMinutes(5, 30),
     once: true,
     staggered: true,
-    needs: [CLUSTER],
+    needs: [CLUSTER_AUDIT],
   },
-  replication: { what: 'the replication jobs', describes: 'node', ...polled('steady', 4, 16), needs: [GUESTS] },
-  node: { what: 'the load and system time', describes: 'node', ...polled('steady', 2, 8), needs: [NODES] },
-  storage: { what: 'the storage', describes: 'node', ...polled('steady', 2, 8), needs: [STORAGES] },
-  services: { what: 'the services', describes: 'node', ...rarely(5, 30), staggered: true, needs: [NODES] },
-  updates: { what: 'the updates', describes: 'node', ...rarely(60, 240), staggered: true, needs: [NODES] },
-  certificates: { what: 'the certificates', describes: 'node', ...rarely(60, 240), staggered: true, needs: [] },
+  replication: {
+    what: 'the replication jobs',
+    dataScope: 'node',
+    ...scheduleInPolls('steady', 4, 16),
+    needs: [GUEST_AUDIT],
+  },
+  node: {
+    what: 'the load and system time',
+    dataScope: 'node',
+    ...scheduleInPolls('steady', 2, 8),
+    needs: [NODE_AUDIT],
+  },
+  storage: { what: 'the storage', dataScope: 'node', ...scheduleInPolls('steady', 2, 8), needs: [STORAGE_AUDIT] },
+  services: {
+    what: 'the services',
+    dataScope: 'node',
+    ...scheduleInMinutes(5, 30),
+    staggered: true,
+    needs: [NODE_AUDIT],
+  },
+  updates: {
+    what: 'the updates',
+    dataScope: 'node',
+    ...scheduleInMinutes(60, 240),
+    staggered: true,
+    needs: [NODE_AUDIT],
+  },
+  certificates: {
+    what: 'the certificates',
+    dataScope: 'node',
+    ...scheduleInMinutes(60, 240),
+    staggered: true,
+    needs: [],
+  },
   // The guest reader runs on every poll, but reads only the guests whose cached settings are out of date.
-  guests: { what: 'the guest settings', describes: 'node', ...rarely(0, 120), needs: [GUESTS] },
+  guests: { what: 'the guest settings', dataScope: 'node', ...scheduleInMinutes(0, 120), needs: [GUEST_AUDIT] },
   ceph: {
     what: 'the Ceph health status',
-    describes: 'cluster',
-    ...polled('slow', 4, 16),
+    dataScope: 'cluster',
+    ...scheduleInPolls('slow', 4, 16),
     once: true,
-    needs: [CLUSTER],
+    needs: [CLUSTER_AUDIT],
   },
 } as const satisfies Record<string, SectionDeclaration>
 
-export type Section = keyof typeof DECLARATIONS
+export type Section = keyof typeof SECTION_DECLARATIONS
 
 /**
  * The kinds of data, called sections, that make up the cluster model. Safety decisions depend on this model. Each
  * section has its own age and error, so a failure to read one does not affect the others. Data that only the checks
  * need is declared as a `Reading` instead.
  */
-export const SECTION_TABLE: Readonly<Record<Section, SectionDeclaration>> = DECLARATIONS
+export const SECTION_TABLE: Readonly<Record<Section, SectionDeclaration>> = SECTION_DECLARATIONS
 
-export const SECTIONS = Object.keys(DECLARATIONS) as readonly Section[]
+export const SECTIONS = Object.keys(SECTION_DECLARATIONS) as readonly Section[]

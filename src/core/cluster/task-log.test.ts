@@ -1,5 +1,5 @@
 import { describe, expect, it } from 'vitest'
-import { readTaskLog } from './task-log.ts'
+import { parseTaskLog } from './task-log.ts'
 
 const COMMAND = 'INFO: starting new backup job: vzdump 100 101 102 103 --storage nas --mode snapshot'
 
@@ -55,11 +55,11 @@ describe('the log of a backup job', () => {
     ],
     ['that is no longer there', ['unable to open file - No such file or directory'], { guests: {} }],
   ])('a backup log is parsed: %s', (_, lines, expected) => {
-    expect(readTaskLog(lines, true)).toMatchObject({ whole: true, ...expected })
+    expect(parseTaskLog(lines, true)).toMatchObject({ whole: true, ...expected })
   })
 
   it('a partly read backup log does not mark its last guest as failed', () => {
-    expect(readTaskLog([COMMAND, 'INFO: Starting Backup of VM 100 (qemu)'], false)).toEqual({
+    expect(parseTaskLog([COMMAND, 'INFO: Starting Backup of VM 100 (qemu)'], false)).toEqual({
       whole: false,
       guests: {},
       command: { isAll: false, isScheduled: false, storage: 'nas', vmids: [100, 101, 102, 103] },
@@ -69,7 +69,7 @@ describe('the log of a backup job', () => {
 
 it('the startall log shows which guests started and which failed', () => {
   const lines = ['Starting VM 101', 'Starting CT 102', 'Starting VM 101 failed: no such volume', 'TASK OK']
-  expect(readTaskLog(lines, true)).toEqual({
+  expect(parseTaskLog(lines, true)).toEqual({
     whole: true,
     guests: { 101: { ok: false, why: 'no such volume' }, 102: { ok: true } },
     end: 'OK',
@@ -79,6 +79,6 @@ it('the startall log shows which guests started and which failed', () => {
 it('the options of a backup are read from the line that Proxmox VE 9.2.11 logs, whatever its notes say', () => {
   const line = String.raw`INFO: starting new backup job: vzdump --notes-template '{{guestname}} it'\''s --storage x' --node pve1 --all 1 --exclude 101 --storage local --quiet 1`
   const expected = { isAll: true, isScheduled: true, exclude: [101] }
-  expect(readTaskLog([line], true).command).toEqual({ ...expected, storage: 'local' })
-  expect(readTaskLog([line.replace(' --storage local', '')], true).command).toEqual(expected)
+  expect(parseTaskLog([line], true).command).toEqual({ ...expected, storage: 'local' })
+  expect(parseTaskLog([line.replace(' --storage local', '')], true).command).toEqual(expected)
 })

@@ -1,20 +1,20 @@
-import { maybeNumber, maybeText, number, optional, rows, text } from '../loose.ts'
+import { asRows, asText, maybeNumber, maybeText, numberOrZero, optional } from '../lenient-parse.ts'
 import type { BackupCommand, Task, TaskLog } from './types.ts'
 
 /** Parses `GET /cluster/tasks`, which lists the most recent tasks of each node, including running ones. */
-export function readTasks(data: unknown): readonly Task[] | undefined {
-  return rows(data)?.flatMap((row) => {
+export function parseTaskList(data: unknown): readonly Task[] | undefined {
+  return asRows(data)?.flatMap((row) => {
     const upid = maybeText(row.upid)
     if (upid === undefined) return []
     const endS = maybeNumber(row.endtime)
     const status = maybeText(row.status)
     const task: Task = {
       upid,
-      node: text(row.node),
-      type: text(row.type),
-      id: text(row.id),
-      user: text(row.user),
-      startS: number(row.starttime),
+      node: asText(row.node),
+      type: asText(row.type),
+      id: asText(row.id),
+      user: asText(row.user),
+      startS: numberOrZero(row.starttime),
       ...optional('endS', endS),
       // A running task has either no status or the status `RUNNING`.
       ...optional('status', endS === undefined && /^running$/i.test(status ?? '') ? undefined : status),
@@ -24,8 +24,8 @@ export function readTasks(data: unknown): readonly Task[] | undefined {
 }
 
 /** Parses `GET /nodes/{node}/tasks/{upid}/log` into lines of text. */
-export function readLogLines(data: unknown): readonly string[] | undefined {
-  return rows(data)?.map(({ t }) => text(t))
+export function parseTaskLogLines(data: unknown): readonly string[] | undefined {
+  return asRows(data)?.map(({ t }) => asText(t))
 }
 
 /**
@@ -48,50 +48,51 @@ type OutcomesByGuest = Record<string, TaskLog['guests'][string]>
  * error may appear without a start line. The startall task (PVE/API2/Nodes.pm) logs `Starting VM 100` or `Starting CT
  * 101`, and possibly `Starting VM 100 failed: ...` later.
  */
-export function readTaskLog(lines: readonly string[], whole: boolean): TaskLog {
+export function parseTaskLog(lines: readonly string[], whole: boolean): TaskLog {
   const guests: OutcomesByGuest = {}
-  const begun = new Set<string>()
+  const startedVmids = new Set<string>()
   let command: BackupCommand | undefined
-  let elsewhere: readonly string[] = []
+  let externalVmids: readonly string[] = []
   for (const line of lines) {
-    const [, started] = /^INFO: Starting Backup of VM (\d+) /.exec(line) ?? []
-    if (started !== undefined) begun.add(started)
-    const [, finished] = /^INFO: Finished Backup of VM (\d+) /.exec(line) ?? []
-    if (finished !== undefined) guests[finished] = { ok: true }
-    const [, failed, why = ''] = /^ERROR: Backup of VM (\d+) failed - (.*)$/.exec(line) ?? []
-    if (failed !== undefined) guests[failed] = { ok: false, why }
-    command ??= readBackupCommand(line)
-    const [, skipped] = /^INFO: skip external VMs: ([\d, ]+)$/.exec(line) ?? []
-    if (skipped !== undefined) elsewhere = skipped.split(/, */)
-    const [, booted, trouble] = /^Starting (?:VM|CT) (\d+)(?: failed: (.*))?$/.exec(line) ?? []
-    if (booted !== undefined) guests[booted] = trouble === undefined ? { ok: true } : { ok: false, why: trouble }
+    const [, startedVmid] = /^INFO: Starting Backup of VM (\d+) /.exec(line) ?? []
+    if (startedVmid !== undefined) startedVmids.add(startedVmid)
+    const [, finishedVmid] = /^INFO: Finished Backup of VM (\d+) /.exec(line) ?? []
+    if (finishedVmid !== undefined) guests[finishedVmid] = { ok: true }
+    const [, failedVmid, why = ''] = /^ERROR: Backup of VM (\d+) failed - (.*)$/.exec(line) ?? []
+    if (failedVmid !== undefined) guests[failedVmid] = { ok: false, why }
+    command ??= parseBackupCommand(line)
+    const [, skippedList] = /^INFO: skip external VMs: ([\d, ]+)$/.exec(line) ?? []
+    if (skippedList !== undefined) externalVmids = skippedList.split(/, */)
+    const [, bootedVmid, startError] = /^Starting (?:VM|CT) (\d+)(?: failed: (.*))?$/.exec(line) ?? []
+    if (bootedVmid !== undefined)
+      guests[bootedVmid] = startError === undefined ? { ok: true } : { ok: false, why: startError }
   }
   // A backup that started but never finished has failed, because the node lost power or the job was killed.
-  if (whole) for (const vmid of begun) guests[vmid] ??= { ok: false }
+  if (whole) for (const vmid of startedVmids) guests[vmid] ??= { ok: false }
   const unreached = command?.vmids
     ?.map(String)
-    .filter((vmid) => guests[vmid] === undefined && !elsewhere.includes(vmid))
+    .filter((vmid) => guests[vmid] === undefined && !externalVmids.includes(vmid))
   return {
     whole,
     guests,
     ...optional('command', command),
     ...optional('unreached', whole ? unreached : undefined),
-    ...optional('end', finalTaskStatus(lines)),
+    ...optional('end', parseFinalTaskStatus(lines)),
   }
 }
 
 /** Parses the first line of a backup's log. Its options come in any order, and free text is in single quotes. */
-function readBackupCommand(line: string): BackupCommand | undefined {
+function parseBackupCommand(line: string): BackupCommand | undefined {
   const [, vmids, rest] = /^INFO: starting new backup job: vzdump((?: \d+)*)( .*|$)/.exec(line) ?? []
   if (rest === undefined) return undefined
   const pairs = rest.matchAll(/ --([\w-]+) ((?:'[^']*'|\\'|[^\s'])+)/g)
   const options = new Map([...pairs].map(([, name, value = '']) => [name, value.replaceAll("'", '')]))
-  const numbers = (list = '') => list.match(/\d+/g)?.map(Number)
+  const parseNumbers = (list = '') => list.match(/\d+/g)?.map(Number)
   return {
     isAll: options.get('all') === '1',
     isScheduled: options.get('quiet') === '1',
-    ...optional('vmids', numbers(vmids)),
-    ...optional('exclude', numbers(options.get('exclude'))),
+    ...optional('vmids', parseNumbers(vmids)),
+    ...optional('exclude', parseNumbers(options.get('exclude'))),
     ...optional('pool', options.get('pool')),
     ...optional('storage', options.get('storage')),
   }
@@ -101,10 +102,10 @@ function readBackupCommand(line: string): BackupCommand | undefined {
  * Returns the task status from the last log line, in the format of the task list (upid_read_status in PVE/Tools.pm,
  * pve-common).
  */
-function finalTaskStatus(lines: readonly string[]): string | undefined {
-  const [, word, rest = ''] = /^TASK (OK|ERROR|WARNINGS)(?:: (.*))?$/.exec(lines.at(-1) ?? '') ?? []
-  if (word === undefined) return undefined
-  return word === 'OK' ? 'OK' : word === 'ERROR' ? rest : `WARNINGS: ${rest}`
+function parseFinalTaskStatus(lines: readonly string[]): string | undefined {
+  const [, outcome, rest = ''] = /^TASK (OK|ERROR|WARNINGS)(?:: (.*))?$/.exec(lines.at(-1) ?? '') ?? []
+  if (outcome === undefined) return undefined
+  return outcome === 'OK' ? 'OK' : outcome === 'ERROR' ? rest : `WARNINGS: ${rest}`
 }
 
 const ERROR_LINE =
@@ -125,10 +126,10 @@ export function extractFailureReason(log: readonly string[], status: string): st
   const lines = log
     .map((line) => line.replace(/^\d{4}-\d\d-\d\d \d\d:\d\d:\d\d /, '').trim())
     .filter((line) => line !== '' && !HARMLESS_LINE.test(line) && !status.includes(line))
-  const first = lines.findIndex((line) => line.startsWith('ERROR:'))
-  const near = (first < 0 ? lines : lines.slice(0, first + 1)).slice(-LINES_BEFORE_ERROR)
-  const complaints = near.filter((line) => ERROR_LINE.test(line))
-  const quoted = complaints.length > 0 ? [...new Set(complaints)].slice(-MAX_QUOTED_LINES) : near.slice(-1)
-  if (quoted.length === 0) return undefined
-  return quoted.map((line) => line.replace(/^ERROR: /, '').slice(0, MAX_QUOTED_LENGTH)).join('; ')
+  const firstErrorIndex = lines.findIndex((line) => line.startsWith('ERROR:'))
+  const nearbyLines = (firstErrorIndex < 0 ? lines : lines.slice(0, firstErrorIndex + 1)).slice(-LINES_BEFORE_ERROR)
+  const errorLines = nearbyLines.filter((line) => ERROR_LINE.test(line))
+  const quotedLines = errorLines.length > 0 ? [...new Set(errorLines)].slice(-MAX_QUOTED_LINES) : nearbyLines.slice(-1)
+  if (quotedLines.length === 0) return undefined
+  return quotedLines.map((line) => line.replace(/^ERROR: /, '').slice(0, MAX_QUOTED_LENGTH)).join('; ')
 }

@@ -1,23 +1,23 @@
-import { newestTrustedReading, readingOfNode, type ViewContext } from './believed.ts'
+import { getNodeReading, newestTrustedReading, type ViewContext } from './trusted-readings.ts'
 import type { Task } from './types.ts'
 
 /**
  * Returns all known tasks, newest first. Running tasks of an offline node are omitted as outdated, unless the node
  * itself reported them recently.
  */
-export function mergeTaskLists(asked: ViewContext, isOnline: (node: string) => boolean): readonly Task[] {
+export function mergeTaskLists(context: ViewContext, isOnline: (node: string) => boolean): readonly Task[] {
   const byId = new Map<string, Task>()
-  for (const task of newestTrustedReading(asked, 'tasks')?.value ?? []) {
+  for (const task of newestTrustedReading(context, 'tasks')?.value ?? []) {
     if (task.endS !== undefined || isOnline(task.node)) byId.set(task.upid, task)
   }
-  for (const view of Object.values(asked.views.views)) {
-    const reading = readingOfNode(asked, view, 'tasks')
+  for (const view of Object.values(context.views.views)) {
+    const reading = getNodeReading(context, view, 'tasks')
     if (reading?.fresh !== true) continue
     for (const task of reading.value) {
-      const known = byId.get(task.upid)
+      const existing = byId.get(task.upid)
       // Prefer the report of the node that runs the task, but never change a finished task back to running.
-      const isNews = task.node === view.node && known?.endS === undefined
-      if (isNews || (known?.log === 'unread' && task.endS !== undefined && task.log !== 'unread'))
+      const isAuthoritativeUpdate = task.node === view.node && existing?.endS === undefined
+      if (isAuthoritativeUpdate || (existing?.log === 'unread' && task.endS !== undefined && task.log !== 'unread'))
         byId.set(task.upid, task)
     }
   }
@@ -28,7 +28,7 @@ export function isRunning({ endS }: Task): boolean {
   return endS === undefined
 }
 
-export function endedOk({ status = '' }: Task): boolean {
+export function isTaskSuccessful({ status = '' }: Task): boolean {
   return status === 'OK' || status.startsWith('WARNINGS')
 }
 
@@ -47,10 +47,10 @@ export const BULK_TASKS: ReadonlySet<string> = new Set([
 /**
  * Returns the running task that affects a guest. A bulk task or a multi-guest `vzdump` affects all guests on its node.
  */
-export function taskOnGuest(running: readonly Task[], vmid: number, node: string): Task | undefined {
-  const own = running.find((task) => isTaskForGuest(task, vmid))
-  if (own !== undefined) return own
-  return running.find(
+export function findGuestTask(runningTasks: readonly Task[], vmid: number, node: string): Task | undefined {
+  const guestTask = runningTasks.find((task) => isTaskForGuest(task, vmid))
+  if (guestTask !== undefined) return guestTask
+  return runningTasks.find(
     (task) => task.node === node && (BULK_TASKS.has(task.type) || (task.type === 'vzdump' && task.id === '')),
   )
 }

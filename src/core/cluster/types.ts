@@ -1,16 +1,16 @@
 import type { QDevice } from '../state/features/update-observation.ts'
-import type { At } from '../time.ts'
+import type { Instant } from '../time.ts'
 import type { Section } from './sections.ts'
 
 /** A value and the time, on the watchdog's clock, at which the response arrived. */
 export type TimedReading<T> = {
-  readonly at: At
+  readonly at: Instant
   readonly value: T
   /**
-   * The time when each value that is compared between nodes last changed (see since.ts). A missing entry means that no
+   * The time when each value that is compared between nodes last changed (see change-times.ts). A missing entry means that no
    * change was observed.
    */
-  readonly since?: Readonly<Record<string, At>>
+  readonly since?: Readonly<Record<string, Instant>>
 }
 
 /** The reasons why an API request can fail. These codes are stable and are used as metric labels. */
@@ -35,7 +35,7 @@ export const API_FAILURES = [
 ] as const
 export type ApiFailure = (typeof API_FAILURES)[number]
 
-export type ReadError = { readonly at: At; readonly code: ApiFailure; readonly sentence: string }
+export type ReadError = { readonly at: Instant; readonly code: ApiFailure; readonly sentence: string }
 
 export type { Section }
 
@@ -48,16 +48,16 @@ export type SectionValues = {
   readonly ha: HaStatus
   readonly resources: Resources
   readonly tasks: readonly Task[]
-  readonly backups: Backups
-  readonly replication: readonly Replication[]
+  readonly backups: BackupSettings
+  readonly replication: readonly ReplicationStatus[]
   readonly node: NodeStatus
   readonly storage: readonly StorageStatus[]
   readonly services: readonly ServiceState[]
-  readonly updates: Updates
+  readonly updates: NodeUpdates
   readonly certificates: readonly Certificate[]
   /** The configurations of the guests on the node, keyed by IDs such as `qemu/100`. */
   readonly guests: Readonly<Record<string, GuestConfig>>
-  readonly ceph: Ceph
+  readonly ceph: CephStatus
 }
 
 /** One node's view of the cluster, read from its own endpoint. */
@@ -109,14 +109,14 @@ export type HaStatus = {
    */
   readonly armed: 'armed' | 'standby' | 'disarming' | 'disarmed' | 'unknown'
   readonly resourceMode?: string
-  readonly lrms: readonly Lrm[]
+  readonly lrms: readonly LrmStatus[]
   readonly services: readonly HaService[]
   /** The state of each node according to the HA manager: online, maintenance, unknown, fence or gone. */
   readonly nodeStates: Readonly<Record<string, string>>
   /** The nodes that an operator has put into maintenance. Undefined if the manager status could not be read. */
   readonly maintenanceWanted?: readonly string[]
 }
-export type Lrm = {
+export type LrmStatus = {
   readonly node: string
   readonly timestampS: number
   /** The state as reported, such as active, idle, maintenance, wait_for_agent_lock or lost_agent_lock. */
@@ -253,7 +253,7 @@ export type BackupJob = {
 }
 
 /** A storage that refers to a namespace of a datastore on a Backup Server. `namespace` is empty for the root. */
-export type ServerStorage = {
+export type BackupServerStorage = {
   readonly storage: string
   readonly server: string
   readonly fingerprint?: string
@@ -261,15 +261,15 @@ export type ServerStorage = {
   readonly namespace: string
 }
 
-export type Backups = {
+export type BackupSettings = {
   readonly jobs: readonly BackupJob[]
   /** The cluster's Backup Server storages, or undefined if they could not be read. */
-  readonly serverStorages?: readonly ServerStorage[]
+  readonly serverStorages?: readonly BackupServerStorage[]
   /** The guests that are in no backup job, not even a disabled one. */
   readonly notBackedUp: readonly { readonly id: string; readonly vmid: number; readonly name: string }[]
 }
 
-export type Replication = {
+export type ReplicationStatus = {
   readonly id: string
   readonly guest: number
   readonly source: string
@@ -317,7 +317,7 @@ export type StorageStatus = {
 }
 export type ServiceState = { readonly name: string; readonly state: string; readonly unitState: string }
 
-export type Updates = {
+export type NodeUpdates = {
   readonly pending: readonly {
     readonly package: string
     readonly from?: string
@@ -354,7 +354,7 @@ export type GuestConfig = {
   readonly watchdog?: string
   /** The storages that hold the guest's disks, if they were read. */
   readonly storages?: readonly string[]
-  readonly startNeeds?: GuestNeeds
+  readonly startNeeds?: GuestRequirements
   /** The addresses from the guest's configuration or agent. */
   readonly addresses: readonly string[]
   /** The creation time in seconds. Proxmox does not record it for containers. */
@@ -364,7 +364,7 @@ export type GuestConfig = {
 export type MappingKind = 'pci' | 'usb' | 'dir'
 
 /** The resources that a guest needs from a node in order to start there. */
-export type GuestNeeds = {
+export type GuestRequirements = {
   readonly disks: readonly {
     readonly storage: string
     readonly kind: 'disk' | 'iso' | 'cloud-init'
@@ -379,7 +379,7 @@ export type GuestNeeds = {
   readonly mappings: readonly { readonly kind: MappingKind; readonly id: string }[]
 }
 
-export type Ceph = {
+export type CephStatus = {
   readonly health: 'HEALTH_OK' | 'HEALTH_WARN' | 'HEALTH_ERR' | 'unknown'
   readonly checks: readonly string[]
   /** The names of the muted health checks, if any. */

@@ -2,7 +2,7 @@ import fc from 'fast-check'
 import { expect, test } from 'vitest'
 import { POLICY } from '../../../test/faces/situation.ts'
 import { decide } from '../decide.ts'
-import { apply } from '../state/apply.ts'
+import { applyChanges } from '../state/apply.ts'
 import type { Evidence } from '../state/features/evidence.ts'
 import { EMPTY_SNAPSHOT, initialState } from '../state/initial.ts'
 
@@ -28,7 +28,7 @@ function roundWith(says: Evidence['says'], detail: string) {
     detail,
   }
   const decision = decide(state, { kind: 'round', round: 1, evidence: [answer] }, now)
-  const { referencesAnswer } = apply(state, decision.changes).roundNow.now ?? {}
+  const { referencesAnswer } = applyChanges(state, decision.changes).roundNow.now ?? {}
   return { events: decision.events.map(({ code }) => code), referencesAnswer }
 }
 

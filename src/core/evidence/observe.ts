@@ -1,20 +1,20 @@
-import { count, durationText, list } from '../phrase.ts'
-import { operationOnTarget } from '../power/arbiter.ts'
+import { formatCount, formatDurationText, formatList } from '../format.ts'
+import { findTargetOperation } from '../power/arbiter.ts'
 import { knownOffPredicate } from '../power/known-off.ts'
 import { isManagedElsewhere } from '../power/managed-elsewhere.ts'
-import { offOnPurpose } from '../power/outlets.ts'
+import { isKeptOffOnRequest } from '../power/outlets.ts'
 import type { Draft } from '../state/draft.ts'
 import type { Evidence, EvidenceByHost, Verdict } from '../state/features/evidence.ts'
-import { feedsOf, roundOf } from '../state/initial.ts'
+import { getClusterFeeds, getRoundState } from '../state/initial.ts'
 import type { HostPolicy } from '../state/policy.ts'
-import { policyIndex } from '../state/policy-index.ts'
+import { getPolicyIndex } from '../state/policy-index.ts'
 import type { LiveHostState, State } from '../state/types.ts'
-import { type At, elapsedMs, reached } from '../time.ts'
-import { classifyRound, type RoundResult } from './conclude.ts'
+import { elapsedMs, type Instant, isReached } from '../time.ts'
+import { classifyRound, type RoundResult } from './classify-round.ts'
 
 /** The maximum time by which the membership that a cluster reports may lag behind reality. */
-const VIEW_LAG_MS = 30_000
-const SEEN_BY_PEERS_WEDGED_AFTER_MS = 900_000
+const MAX_MEMBERSHIP_LAG_MS = 30_000
+const PEER_CONFLICT_TIMEOUT_MS = 900_000
 
 /** The prefix of a reference target's name in probe results. */
 export const REFERENCE_PREFIX = 'reference:'
@@ -24,17 +24,18 @@ export const REFERENCE_PREFIX = 'reference:'
  * clock or, after a suspend, as a wall clock that advanced further than the monotonic one.
  */
 export function discardEvidenceAfterStall(draft: Draft): void {
-  const round = roundOf(draft.state)
+  const round = getRoundState(draft.state)
   const limit = 2 * draft.state.policy.intervalMs
   const monoGap = draft.now.monoMs - round.lastTickAt.monoMs
   const wallGap = draft.now.wallMs - round.lastTickAt.wallMs - monoGap
   if (monoGap > limit || wallGap > limit) {
     draft.report(
       'watchdog-suspended',
-      `The watchdog was suspended for ${durationText(Math.max(monoGap, wallGap))}. Earlier probe results were discarded, and the startup grace period has restarted.`,
+      `The watchdog was suspended for ${formatDurationText(Math.max(monoGap, wallGap))}. Earlier probe results were discarded, and the startup grace period has restarted.`,
     )
-    for (const host of draft.state.policy.hosts) draft.put('hostsNow', host.name, initialHostNow(host.name, draft.now))
-    draft.putRound({
+    for (const host of draft.state.policy.hosts)
+      draft.put('hostsNow', host.name, initialLiveHostState(host.name, draft.now))
+    draft.updateProbeRound({
       lastTickAt: draft.now,
       graceFrom: draft.now,
       referencesAnswer: undefined,
@@ -49,18 +50,18 @@ export function discardEvidenceAfterStall(draft: Draft): void {
 }
 
 /** Returns the probe results that are recent and were not sent before a stall of the process. */
-export function freshEvidence(draft: Draft, evidence: readonly Evidence[]): readonly Evidence[] {
-  const { graceFrom } = roundOf(draft.state)
+export function filterFreshEvidence(draft: Draft, evidence: readonly Evidence[]): readonly Evidence[] {
+  const { graceFrom } = getRoundState(draft.state)
   const oldestMs = Math.max(graceFrom.monoMs, draft.now.monoMs - 2 * draft.state.policy.intervalMs)
   const isFresh = ({ sentAt }: Evidence) => sentAt.monoMs >= oldestMs && sentAt.bootId === draft.now.bootId
   return evidence.every(isFresh) ? evidence : evidence.filter(isFresh)
 }
 
 /** Records one probe round: which hosts respond, and whether the watchdog's own network works. */
-export function observeRound(draft: Draft, number: number, byHost: EvidenceByHost): void {
+export function observeRound(draft: Draft, roundNumber: number, byHost: EvidenceByHost): void {
   // Broken probes are reported first, so that the cause precedes its consequences.
   observeBrokenProbes(draft, byHost)
-  observeReferences(draft, number, byHost)
+  observeReferences(draft, roundNumber, byHost)
   for (const host of draft.state.policy.hosts) observeHost(draft, host, byHost.get(host.name) ?? [])
 }
 
@@ -69,19 +70,19 @@ export function observeRound(draft: Draft, number: number, byHost: EvidenceByHos
  * in a regular round.
  */
 export function recordExtraProbeResults(draft: Draft, byHost: EvidenceByHost): void {
-  for (const [name, answers] of byHost) {
-    const host = policyIndex(draft.state.policy).host(name)
+  for (const [name, results] of byHost) {
+    const host = getPolicyIndex(draft.state.policy).host(name)
     if (host === undefined) continue
-    const before = hostNowOf(draft, name)
-    draft.put('hostsNow', name, { ...before, ...lastReplyTimes(answers, before) })
+    const before = getLiveHostState(draft, name)
+    draft.put('hostsNow', name, { ...before, ...lastReplyTimes(results, before) })
   }
 }
 
-export function hostNowOf(draft: Draft, host: string): LiveHostState {
-  return draft.state.hostsNow[host] ?? initialHostNow(host, draft.now)
+export function getLiveHostState(draft: Draft, host: string): LiveHostState {
+  return draft.state.hostsNow[host] ?? initialLiveHostState(host, draft.now)
 }
 
-function initialHostNow(host: string, now: At): LiveHostState {
+function initialLiveHostState(host: string, now: Instant): LiveHostState {
   return {
     host,
     latest: {},
@@ -94,23 +95,23 @@ function initialHostNow(host: string, now: At): LiveHostState {
   }
 }
 
-function observeHost(draft: Draft, host: HostPolicy, answers: readonly Evidence[]): void {
-  const before = hostNowOf(draft, host.name)
-  const conclusion = classifyRound(host, answers)
-  const failures = conclusion === 'silent' ? before.failures + 1 : 0
-  const wedgedRounds = conclusion === 'kernel-only' ? before.wedgedRounds + 1 : 0
-  const unknownRounds = conclusion === 'unknown' ? before.unknownRounds + 1 : 0
+function observeHost(draft: Draft, host: HostPolicy, results: readonly Evidence[]): void {
+  const before = getLiveHostState(draft, host.name)
+  const roundResult = classifyRound(host, results)
+  const failures = roundResult === 'silent' ? before.failures + 1 : 0
+  const wedgedRounds = roundResult === 'kernel-only' ? before.wedgedRounds + 1 : 0
+  const unknownRounds = roundResult === 'unknown' ? before.unknownRounds + 1 : 0
   const threshold = draft.state.policy.failureThreshold
   const contradictedSince = isSeenByPeersDespiteFailures(draft, host, failures >= threshold)
     ? (before.contradictedSince ?? draft.now)
     : undefined
-  const seen = verdictOf(before.verdict, conclusion, failures >= threshold, wedgedRounds >= threshold)
-  const verdict = seen === 'down' && isSeenByPeersForLong(draft, contradictedSince) ? 'wedged' : seen
+  const probeVerdict = computeVerdict(before.verdict, roundResult, failures >= threshold, wedgedRounds >= threshold)
+  const verdict = probeVerdict === 'down' && hasPeerConflictTimedOut(draft, contradictedSince) ? 'wedged' : probeVerdict
   const latest: Record<string, Evidence> = {}
-  for (const each of answers) latest[each.channel] = each
+  for (const result of results) latest[result.channel] = result
   const after: LiveHostState = {
     ...before,
-    ...lastReplyTimes(answers, before),
+    ...lastReplyTimes(results, before),
     latest,
     verdict,
     verdictSince: verdict === before.verdict ? before.verdictSince : draft.now,
@@ -118,34 +119,34 @@ function observeHost(draft: Draft, host: HostPolicy, answers: readonly Evidence[
     wedgedRounds,
     unknownRounds,
     contradictedSince,
-    healthySince: verdict !== 'up' || conclusion !== 'up' ? undefined : (before.healthySince ?? draft.now),
+    healthySince: verdict !== 'up' || roundResult !== 'up' ? undefined : (before.healthySince ?? draft.now),
   }
   draft.put('hostsNow', host.name, after)
-  reportHost(draft, host, before, after, answers)
+  reportHostChanges(draft, host, before, after, results)
 }
 
 /** Reports whether a host fails its probes although its peers have just seen it as a member. */
 function isSeenByPeersDespiteFailures(draft: Draft, { name, cluster }: HostPolicy, noReply: boolean): boolean {
   if (!noReply) return false
-  const view = feedsOf(draft.state).peers[cluster]
-  const isSeen = view?.words?.[name]?.seenBy.length ?? (view?.members.includes(name) === true ? 1 : 0)
-  if (view === undefined || !view.quorate || isSeen === 0) return false
-  return elapsedMs(view.at, draft.now) <= 2 * draft.state.policy.intervalMs + VIEW_LAG_MS
+  const view = getClusterFeeds(draft.state).peers[cluster]
+  const seenByCount = view?.words?.[name]?.seenBy.length ?? (view?.members.includes(name) === true ? 1 : 0)
+  if (view === undefined || !view.quorate || seenByCount === 0) return false
+  return elapsedMs(view.at, draft.now) <= 2 * draft.state.policy.intervalMs + MAX_MEMBERSHIP_LAG_MS
 }
 
 /**
  * Corosync would have noticed a dead node by now, so a node that its peers still see has a running kernel, regardless
  * of the probe results.
  */
-function isSeenByPeersForLong(draft: Draft, since: At | undefined): boolean {
-  return since !== undefined && elapsedMs(since, draft.now) >= SEEN_BY_PEERS_WEDGED_AFTER_MS
+function hasPeerConflictTimedOut(draft: Draft, since: Instant | undefined): boolean {
+  return since !== undefined && elapsedMs(since, draft.now) >= PEER_CONFLICT_TIMEOUT_MS
 }
 
-function verdictOf(before: Verdict, conclusion: RoundResult, dead: boolean, wedged: boolean): Verdict {
-  if (conclusion === 'up') return 'up'
-  if (conclusion === 'unknown') return 'unknown'
-  if (conclusion === 'silent') return dead ? 'down' : before
-  return wedged ? 'wedged' : before
+function computeVerdict(before: Verdict, roundResult: RoundResult, isDead: boolean, isWedged: boolean): Verdict {
+  if (roundResult === 'up') return 'up'
+  if (roundResult === 'unknown') return 'unknown'
+  if (roundResult === 'silent') return isDead ? 'down' : before
+  return isWedged ? 'wedged' : before
 }
 
 /**
@@ -153,11 +154,11 @@ function verdictOf(before: Verdict, conclusion: RoundResult, dead: boolean, wedg
  * the host was alive later.
  */
 function lastReplyTimes(
-  answers: readonly Evidence[],
+  results: readonly Evidence[],
   before: LiveHostState,
 ): Pick<LiveHostState, 'lastLifeAt' | 'lastUserlandLifeAt'> {
   let { lastLifeAt, lastUserlandLifeAt } = before
-  for (const { says, proves, sentAt } of answers) {
+  for (const { says, proves, sentAt } of results) {
     if (says !== 'life' || proves === 'none') continue
     if (lastLifeAt === undefined || sentAt.monoMs > lastLifeAt.monoMs) lastLifeAt = sentAt
     if (proves !== 'userland') continue
@@ -166,65 +167,68 @@ function lastReplyTimes(
   return { lastLifeAt, lastUserlandLifeAt }
 }
 
-function reportHost(
+function reportHostChanges(
   draft: Draft,
   host: HostPolicy,
   before: LiveHostState,
   after: LiveHostState,
-  answers: readonly Evidence[],
+  results: readonly Evidence[],
 ): void {
-  const about = { host: host.name }
+  const eventFields = { host: host.name }
   const threshold = draft.state.policy.failureThreshold
   if (after.failures > 0 && after.failures < threshold && before.verdict === 'up') {
     draft.report(
       'host-silent',
-      `${host.name} did not respond (failed check ${after.failures} of ${threshold}): ${describeEvidence(answers)}.`,
-      about,
+      `${host.name} did not respond (failed check ${after.failures} of ${threshold}): ${describeEvidence(results)}.`,
+      eventFields,
     )
   }
   if (after.unknownRounds === threshold) {
     draft.report(
       'host-unknown',
-      `The state of ${host.name} has been unknown for ${count(threshold, 'check')}: ${describeEvidence(answers)}.`,
-      about,
+      `The state of ${host.name} has been unknown for ${formatCount(threshold, 'check')}: ${describeEvidence(results)}.`,
+      eventFields,
     )
   }
   if (after.verdict === before.verdict) return
-  const expected = after.verdict === 'down' ? reasonForNoReply(draft, host) : undefined
-  if (after.verdict === 'down' && expected !== undefined) {
-    draft.report('host-down', `${host.name} is not responding: ${expected}.`, { ...about, severity: 'info' })
+  const expectedReason = after.verdict === 'down' ? explainExpectedDowntime(draft, host) : undefined
+  if (after.verdict === 'down' && expectedReason !== undefined) {
+    draft.report('host-down', `${host.name} is not responding: ${expectedReason}.`, {
+      ...eventFields,
+      severity: 'info',
+    })
   } else if (after.verdict === 'down') {
     draft.report(
       'host-down',
-      `${host.name} is down: no reply to ${count(after.failures, 'check')} (${describeEvidence(answers)}).`,
-      about,
+      `${host.name} is down: no reply to ${formatCount(after.failures, 'check')} (${describeEvidence(results)}).`,
+      eventFields,
     )
   } else if (after.verdict === 'wedged') {
-    const why =
+    const reason =
       after.contradictedSince === undefined
         ? 'its kernel responds, but its services do not'
         : 'it is not responding to probes, but the other nodes still see it as a member of the cluster'
-    draft.report('host-wedged', `${host.name} is wedged: ${why} (${describeEvidence(answers)}).`, about)
+    draft.report('host-wedged', `${host.name} is wedged: ${reason} (${describeEvidence(results)}).`, eventFields)
   } else if (after.verdict === 'up' && draft.state.hosts[host.name]?.outage === undefined) {
-    draft.report('host-up', `${host.name} is responding (${describeEvidence(answers)}).`, about)
+    draft.report('host-up', `${host.name} is responding (${describeEvidence(results)}).`, eventFields)
   }
 }
 
 /** Returns the reason why a host is expected not to respond, if there is one. */
-function reasonForNoReply(draft: Draft, host: HostPolicy): string | undefined {
-  if (offOnPurpose(draft.state, host)) return 'its outlet is off, as requested'
-  if (operationOnTarget(draft.state, host.name) !== undefined) return 'a power operation is in progress'
+function explainExpectedDowntime(draft: Draft, host: HostPolicy): string | undefined {
+  if (isKeptOffOnRequest(draft.state, host)) return 'its outlet is off, as requested'
+  if (findTargetOperation(draft.state, host.name) !== undefined) return 'a power operation is in progress'
   if (isManagedElsewhere(draft.state, host)) return 'planned work is in progress'
-  const stop = feedsOf(draft.state).peers[host.cluster]?.cleanStops[host.name]
+  const stop = getClusterFeeds(draft.state).peers[host.cluster]?.cleanStops[host.name]
   if (stop !== undefined && elapsedMs(stop.at, draft.now) < host.bootGraceMs)
     return stop.kind === 'rebooting' ? 'it is being rebooted' : 'it was shut down cleanly'
-  const grace = draft.state.hosts[host.name]?.bootGraceUntil
-  return grace !== undefined && !reached(grace, draft.now) ? 'it was powered on recently' : undefined
+  const graceUntil = draft.state.hosts[host.name]?.bootGraceUntil
+  return graceUntil !== undefined && !isReached(graceUntil, draft.now) ? 'it was powered on recently' : undefined
 }
 
-export function describeEvidence(answers: readonly Evidence[]): string {
-  if (answers.length === 0) return 'no recent probe result'
-  return list(answers.map(({ channel, detail }) => `${channel}: ${detail}`))
+export function describeEvidence(results: readonly Evidence[]): string {
+  if (results.length === 0) return 'no recent probe result'
+  return formatList(results.map(({ channel, detail }) => `${channel}: ${detail}`))
 }
 
 /**
@@ -232,32 +236,35 @@ export function describeEvidence(answers: readonly Evidence[]): string {
  * and without data the result is unknown. If all hosts but one are known to be off, the default gateway serves as the
  * reference. With more hosts the gateway is not used, because the network between it and those hosts may have failed.
  */
-export function observeReferences(draft: Draft, number: number, byHost: EvidenceByHost): void {
-  const round = roundOf(draft.state)
-  const configured = draft.state.policy.references.some(({ standsIn }) => standsIn !== true)
-  const standsIn = !configured && hostsNotKnownOff(draft.state).length <= 1
-  const asked: (readonly Evidence[])[] = []
-  for (const [name, answers] of byHost)
-    if (standsIn || configured === name.startsWith(REFERENCE_PREFIX)) asked.push(answers)
-  const answered = asked.some((answers) => answers.some(({ says }) => says === 'life'))
-  const couldAsk = asked.some((answers) => answers.some(({ says }) => says !== 'probe-broken'))
-  const referencesAnswer = asked.length === 0 || (!configured && asked.length === 1 && !answered) ? undefined : answered
+export function observeReferences(draft: Draft, roundNumber: number, byHost: EvidenceByHost): void {
+  const round = getRoundState(draft.state)
+  const hasReferences = draft.state.policy.references.some(({ standsIn }) => standsIn !== true)
+  const standsIn = !hasReferences && hostsNotKnownOff(draft.state).length <= 1
+  const referenceResults: (readonly Evidence[])[] = []
+  for (const [name, results] of byHost)
+    if (standsIn || hasReferences === name.startsWith(REFERENCE_PREFIX)) referenceResults.push(results)
+  const hasReply = referenceResults.some((results) => results.some(({ says }) => says === 'life'))
+  const couldProbe = referenceResults.some((results) => results.some(({ says }) => says !== 'probe-broken'))
+  const referencesAnswer =
+    referenceResults.length === 0 || (!hasReferences && referenceResults.length === 1 && !hasReply)
+      ? undefined
+      : hasReply
   // If no reference target could be probed, the broken probe is reported instead of a network failure. Power cycles are
   // still blocked.
-  const beganNow = couldAsk ? draft.now : undefined
-  const isolatedSince = referencesAnswer === false ? (round.isolatedSince ?? beganNow) : undefined
+  const isolationStart = couldProbe ? draft.now : undefined
+  const isolatedSince = referencesAnswer === false ? (round.isolatedSince ?? isolationStart) : undefined
   if (isolatedSince !== undefined && round.isolatedSince === undefined) {
     draft.report(
       'self-isolated',
-      configured
+      hasReferences
         ? 'No reference target is responding. The problem may be the watchdog’s own network, so power cycles are suspended.'
         : 'No host is responding. The problem may be the watchdog’s own network, so power cycles are suspended.',
     )
   } else if (round.isolatedSince !== undefined && referencesAnswer === true) {
     const ms = elapsedMs(round.isolatedSince, draft.now)
-    draft.report('self-isolated-over', `The reference targets are responding again after ${durationText(ms)}.`)
+    draft.report('self-isolated-over', `The reference targets are responding again after ${formatDurationText(ms)}.`)
   }
-  draft.put('roundNow', 'now', { ...round, round: number, at: draft.now, referencesAnswer, isolatedSince })
+  draft.put('roundNow', 'now', { ...round, round: roundNumber, at: draft.now, referencesAnswer, isolatedSince })
 }
 
 function hostsNotKnownOff(state: State): readonly HostPolicy[] {
@@ -270,16 +277,16 @@ function hostsNotKnownOff(state: State): readonly HostPolicy[] {
  * of the probe.
  */
 function observeBrokenProbes(draft: Draft, byHost: EvidenceByHost): void {
-  const before = roundOf(draft.state).brokenChannels
-  const broken = new Map<string, string>()
-  for (const [host, answers] of byHost) {
-    for (const { says, channel, detail, noSuchName } of answers) {
+  const before = getRoundState(draft.state).brokenChannels
+  const brokenProbes = new Map<string, string>()
+  for (const [host, results] of byHost) {
+    for (const { says, channel, detail, noSuchName } of results) {
       if (says !== 'probe-broken' || (noSuchName === true && !host.startsWith(REFERENCE_PREFIX))) continue
-      if (!broken.has(channel)) broken.set(channel, detail)
+      if (!brokenProbes.has(channel)) brokenProbes.set(channel, detail)
     }
   }
-  if (broken.size === 0 && before.length === 0) return
-  for (const [channel, detail] of broken) {
+  if (brokenProbes.size === 0 && before.length === 0) return
+  for (const [channel, detail] of brokenProbes) {
     if (before.includes(channel)) continue
     draft.report(
       'probe-broken',
@@ -287,7 +294,7 @@ function observeBrokenProbes(draft: Draft, byHost: EvidenceByHost): void {
     )
   }
   for (const channel of before) {
-    if (!broken.has(channel)) draft.report('probe-mended', `The ${channel} probe is working again.`)
+    if (!brokenProbes.has(channel)) draft.report('probe-mended', `The ${channel} probe is working again.`)
   }
-  draft.putRound({ brokenChannels: [...broken.keys()] })
+  draft.updateProbeRound({ brokenChannels: [...brokenProbes.keys()] })
 }

@@ -1,11 +1,11 @@
-import { whyUnmatched } from '../cluster/matching.ts'
-import { durationText, list } from '../phrase.ts'
+import { getUnmatchedReason } from '../cluster/host-matching.ts'
+import { formatDurationText, formatList } from '../format.ts'
 import { knownOffPredicate } from '../power/known-off.ts'
-import type { Purpose } from '../state/features/power.ts'
-import { feedsOf, metaOf } from '../state/initial.ts'
-import { NO_NODE } from '../state/policy.ts'
-import { policyIndex } from '../state/policy-index.ts'
-import type { PeersView, UnseenVotes } from '../state/types.ts'
+import type { RequestPurpose } from '../state/features/power.ts'
+import { getClusterFeeds, getMeta } from '../state/initial.ts'
+import { NOT_A_NODE } from '../state/policy.ts'
+import { getPolicyIndex } from '../state/policy-index.ts'
+import type { ClusterPeerStatus, UnreachableVotes } from '../state/types.ts'
 import { elapsedMs } from '../time.ts'
 import { type Guard, type GuardContext, RECOVERY_ONLY } from './guard.ts'
 
@@ -16,14 +16,14 @@ export const MAX_CLUSTER_VIEW_AGE_MS = 60_000
  * The kinds of request whose power cuts can disturb a running cluster. The power failure plan is excluded: it only
  * switches hosts that are verified off, and the cluster is degraded precisely because they are down.
  */
-const DISRUPTIVE_PURPOSES: readonly Purpose[] = ['recovery', 'update']
+const DISRUPTIVE_PURPOSES: readonly RequestPurpose[] = ['recovery', 'update']
 
 /** Guards based on what the cluster's members report. They do not apply if Proxmox is not configured. */
 export const clusterGuards: readonly Guard[] = [
   { code: 'peers-unknown', purposes: ['recovery', 'update'], check: checkPeersUnknown },
   // The power failure plan may cut power without knowing the cluster's membership. The exception is a host that is not
   // matched to a Proxmox node, because the watchdog cannot check whether other nodes still see that host.
-  { code: 'peers-unknown', purposes: ['ups'], check: ({ state, host }) => whyUnmatched(state, host.name) },
+  { code: 'peers-unknown', purposes: ['ups'], check: ({ state, host }) => getUnmatchedReason(state, host.name) },
   { code: 'peers-see-it', purposes: ['recovery', 'update', 'ups'], check: withPeerView(checkPeersSeeHost) },
   { code: 'split-brain-risk', purposes: DISRUPTIVE_PURPOSES, check: withPeerView((view) => view.viewsDisagree) },
   {
@@ -55,8 +55,10 @@ export const clusterGuards: readonly Guard[] = [
     check: withAnyView((view, { host, now }) => {
       const stop = view.cleanStops[host.name]
       if (stop?.kind !== 'rebooting') return undefined
-      const leftMs = host.bootGraceMs - elapsedMs(stop.at, now)
-      return leftMs > 0 ? `${host.name} is rebooting, and has another ${durationText(leftMs)} to come back.` : undefined
+      const remainingMs = host.bootGraceMs - elapsedMs(stop.at, now)
+      return remainingMs > 0
+        ? `${host.name} is rebooting, and has another ${formatDurationText(remainingMs)} to come back.`
+        : undefined
     }),
   },
   {
@@ -75,7 +77,7 @@ export const clusterGuards: readonly Guard[] = [
   },
 ]
 
-type ViewCheck = (view: PeersView, situation: GuardContext) => string | undefined
+type ViewCheck = (view: ClusterPeerStatus, context: GuardContext) => string | undefined
 
 /**
  * The source of information about a host in its cluster. `alone` means that the host is the only node, so only its own
@@ -83,37 +85,37 @@ type ViewCheck = (view: PeersView, situation: GuardContext) => string | undefine
  */
 type PeerViewSource =
   | { readonly from: 'nobody' }
-  | { readonly from: 'alone'; readonly view: PeersView | undefined }
+  | { readonly from: 'alone'; readonly view: ClusterPeerStatus | undefined }
   | { readonly from: 'unheard'; readonly sentence: string }
-  | { readonly from: 'peers'; readonly view: PeersView; readonly quorate: boolean }
+  | { readonly from: 'peers'; readonly view: ClusterPeerStatus; readonly quorate: boolean }
 
-function findPeerView(situation: GuardContext): PeerViewSource {
-  const { state, host, now } = situation
-  if (host.node === NO_NODE) return { from: 'nobody' }
-  const unmatched = whyUnmatched(state, host.name)
-  if (unmatched !== undefined) return { from: 'unheard', sentence: unmatched }
-  const { peers, peersConfigured } = feedsOf(state)
+function findPeerView(context: GuardContext): PeerViewSource {
+  const { state, host, now } = context
+  if (host.node === NOT_A_NODE) return { from: 'nobody' }
+  const unmatchedReason = getUnmatchedReason(state, host.name)
+  if (unmatchedReason !== undefined) return { from: 'unheard', sentence: unmatchedReason }
+  const { peers, peersConfigured } = getClusterFeeds(state)
   const view = peers[host.cluster]
   if (view === undefined) {
     if (!peersConfigured.includes(host.cluster)) return { from: 'nobody' }
-    if (isSingleNode(situation)) return { from: 'alone', view }
+    if (isSingleNode(context)) return { from: 'alone', view }
     return { from: 'unheard', sentence: 'Proxmox is configured, but no node has reported the cluster status yet.' }
   }
   // A machine that is not a node of the cluster has no peers.
   if (!view.nodes.includes(host.name)) return { from: 'nobody' }
   if (view.size === 1) return { from: 'alone', view }
-  const word = view.words?.[host.name] ?? { at: view.at, quorate: view.quorate, seenBy: [] }
-  const ageMs = word.at === undefined ? undefined : elapsedMs(word.at, now)
+  const report = view.words?.[host.name] ?? { at: view.at, quorate: view.quorate, seenBy: [] }
+  const ageMs = report.at === undefined ? undefined : elapsedMs(report.at, now)
   if (ageMs === undefined)
     return { from: 'unheard', sentence: `No other node in ${host.name}’s cluster is responding.` }
-  if (!word.quorate && word.elsewhere === undefined) {
+  if (!report.quorate && report.elsewhere === undefined) {
     return { from: 'unheard', sentence: 'None of the other responding nodes has quorum.' }
   }
   if (ageMs > MAX_CLUSTER_VIEW_AGE_MS)
-    return { from: 'unheard', sentence: `The latest cluster status is ${durationText(ageMs)} old.` }
-  const rivals = word.elsewhere === undefined ? undefined : describeRivalPartition(situation, word.elsewhere)
-  if (rivals === undefined) return { from: 'peers', view, quorate: word.quorate }
-  const sentence = `None of the other responding nodes has quorum: they may be cut off from ${rivals}, which could have quorum without them.`
+    return { from: 'unheard', sentence: `The latest cluster status is ${formatDurationText(ageMs)} old.` }
+  const rivalNodes = report.elsewhere === undefined ? undefined : describeRivalPartition(context, report.elsewhere)
+  if (rivalNodes === undefined) return { from: 'peers', view, quorate: report.quorate }
+  const sentence = `None of the other responding nodes has quorum: they may be cut off from ${rivalNodes}, which could have quorum without them.`
   return { from: 'unheard', sentence }
 }
 
@@ -122,33 +124,36 @@ function findPeerView(situation: GuardContext): PeerViewSource {
  * configured.
  */
 function isSingleNode({ state, host: { cluster } }: GuardContext): boolean {
-  const size = metaOf(state).clusterSizes?.[cluster]
+  const size = getMeta(state).clusterSizes?.[cluster]
   if (size !== undefined) return size === 1
-  return policyIndex(state.policy).clusters.get(cluster)?.length === 1 && feedsOf(state).peersAsked?.[cluster] === 1
+  return (
+    getPolicyIndex(state.policy).clusters.get(cluster)?.length === 1 &&
+    getClusterFeeds(state).peersAsked?.[cluster] === 1
+  )
 }
 
 /** Lists the unreachable nodes that could form a quorum of their own. Returns undefined if they have too few votes. */
-function describeRivalPartition({ state, host }: GuardContext, elsewhere: UnseenVotes): string | undefined {
-  const { neededVotes, hosts, awayBefore, others } = elsewhere
+function describeRivalPartition({ state, host }: GuardContext, unreachableVotes: UnreachableVotes): string | undefined {
+  const { neededVotes, hosts, awayBefore, others } = unreachableVotes
   const isKnownOff = knownOffPredicate(state)
   const isOff = (name: string) => {
-    const other = policyIndex(state.policy).host(name)
+    const other = getPolicyIndex(state.policy).host(name)
     if (name === host.name || other === undefined || state.hostsNow[name]?.verdict === 'up') return false
     return awayBefore.includes(name) || isKnownOff(other)
   }
   const voters = [...Object.entries(hosts).filter(([name]) => !isOff(name)), ...Object.entries(others)]
-  const votes = voters.reduce((sum, [, each]) => sum + each, 0)
-  return votes < neededVotes ? undefined : list(voters.map(([name]) => name))
+  const votes = voters.reduce((sum, [, voterVotes]) => sum + voterVotes, 0)
+  return votes < neededVotes ? undefined : formatList(voters.map(([name]) => name))
 }
 
-function checkPeersUnknown(situation: GuardContext): string | undefined {
-  const hearing = findPeerView(situation)
-  return hearing.from === 'unheard' ? hearing.sentence : undefined
+function checkPeersUnknown(context: GuardContext): string | undefined {
+  const source = findPeerView(context)
+  return source.from === 'unheard' ? source.sentence : undefined
 }
 
-function checkPeersSeeHost({ words, members }: PeersView, { host }: GuardContext): string | undefined {
-  const seen = words?.[host.name]?.seenBy.length ?? (members.includes(host.name) ? 1 : 0)
-  return seen > 0 ? `The other nodes still see ${host.name} as a member.` : undefined
+function checkPeersSeeHost({ words, members }: ClusterPeerStatus, { host }: GuardContext): string | undefined {
+  const seenByCount = words?.[host.name]?.seenBy.length ?? (members.includes(host.name) ? 1 : 0)
+  return seenByCount > 0 ? `The other nodes still see ${host.name} as a member.` : undefined
 }
 
 /**
@@ -156,44 +161,44 @@ function checkPeersSeeHost({ words, members }: PeersView, { host }: GuardContext
  * stopped responding is ignored, because that host probably serves it.
  */
 function checkStorageHealth(
-  { storageTrouble, storageTroubleSince }: PeersView,
-  { hostNow }: GuardContext,
+  { storageTrouble, storageTroubleSince }: ClusterPeerStatus,
+  { liveHostState }: GuardContext,
 ): string | undefined {
-  const life = hostNow?.lastLifeAt
-  const wentWithIt =
-    hostNow?.verdict === 'down' &&
-    life !== undefined &&
+  const lastReplyAt = liveHostState?.lastLifeAt
+  const failedAfterHost =
+    liveHostState?.verdict === 'down' &&
+    lastReplyAt !== undefined &&
     storageTroubleSince !== undefined &&
-    elapsedMs(life, storageTroubleSince) > 0
-  return wentWithIt ? undefined : storageTrouble
+    elapsedMs(lastReplyAt, storageTroubleSince) > 0
+  return failedAfterHost ? undefined : storageTrouble
 }
 
 /**
  * Runs the check only if the other nodes have reported on the host. Otherwise the `peers-unknown` guard blocks the
  * power cut.
  */
-function withPeerView(ask: ViewCheck): Guard['check'] {
-  return (situation) => {
-    const hearing = findPeerView(situation)
-    return hearing.from === 'peers' ? ask(hearing.view, situation) : undefined
+function withPeerView(check: ViewCheck): Guard['check'] {
+  return (context) => {
+    const source = findPeerView(context)
+    return source.from === 'peers' ? check(source.view, context) : undefined
   }
 }
 
 /**
  * Runs the check only if the peers have quorum. Without quorum, HA moves nothing and losing another node costs nothing.
  */
-function withQuorateView(ask: ViewCheck): Guard['check'] {
-  return (situation) => {
-    const hearing = findPeerView(situation)
-    return hearing.from === 'peers' && hearing.quorate ? ask(hearing.view, situation) : undefined
+function withQuorateView(check: ViewCheck): Guard['check'] {
+  return (context) => {
+    const source = findPeerView(context)
+    return source.from === 'peers' && source.quorate ? check(source.view, context) : undefined
   }
 }
 
 /** Runs a check on what the host reported before it stopped responding. This also applies to a single node. */
-function withAnyView(ask: ViewCheck): Guard['check'] {
-  return (situation) => {
-    const hearing = findPeerView(situation)
-    if (hearing.from !== 'peers' && hearing.from !== 'alone') return undefined
-    return hearing.view === undefined ? undefined : ask(hearing.view, situation)
+function withAnyView(check: ViewCheck): Guard['check'] {
+  return (context) => {
+    const source = findPeerView(context)
+    if (source.from !== 'peers' && source.from !== 'alone') return undefined
+    return source.view === undefined ? undefined : check(source.view, context)
   }
 }

@@ -1,20 +1,20 @@
-import { holdsOn, type SwitchPurpose } from '../actions/holds.ts'
+import { listActiveHolds, type SwitchPurpose } from '../actions/holds.ts'
 import { GUARDS, type GuardCode, type Hold } from '../codes.ts'
-import { isProofCut, type PowerOperation, type Purpose } from '../state/features/power.ts'
-import { hostRecordOf } from '../state/initial.ts'
+import { isRecoveryTestCut, type PowerOperation, type RequestPurpose } from '../state/features/power.ts'
+import { getHostRecord } from '../state/initial.ts'
 import type { HostPolicy } from '../state/policy.ts'
 import type { State } from '../state/types.ts'
-import type { At } from '../time.ts'
+import type { Instant } from '../time.ts'
 import { clusterGuards } from './cluster.ts'
-import type { Guard, GuardContext, UnresponsiveHosts } from './guard.ts'
+import type { Guard, GuardContext, UnresponsiveHostLookup } from './guard.ts'
 import { instanceGuards } from './instances.ts'
 import { livenessGuards } from './liveness.ts'
 import { operatorRequestGuards } from './orders.ts'
 import { powerGuards } from './power.ts'
-import { stormGuards, unresponsiveHosts } from './storm.ts'
+import { createUnresponsiveHostLookup, stormGuards } from './storm.ts'
 
 /** All guards that apply when the watchdog runs as a single instance, in the order in which they are reported. */
-export const ALL_GUARDS: readonly Guard[] = [
+export const SINGLE_INSTANCE_GUARDS: readonly Guard[] = [
   ...livenessGuards,
   ...stormGuards,
   ...clusterGuards,
@@ -22,7 +22,7 @@ export const ALL_GUARDS: readonly Guard[] = [
   ...operatorRequestGuards,
 ]
 
-const PAIR_GUARDS = [...instanceGuards, ...ALL_GUARDS]
+const MULTI_INSTANCE_GUARDS = [...instanceGuards, ...SINGLE_INSTANCE_GUARDS]
 const ALL_GUARD_CODES = Object.keys(GUARDS) as GuardCode[]
 /** The guard codes that apply when the watchdog runs as a single instance. */
 export const SINGLE_INSTANCE_CODES = ALL_GUARD_CODES.filter(
@@ -30,7 +30,7 @@ export const SINGLE_INSTANCE_CODES = ALL_GUARD_CODES.filter(
 )
 
 /** Maps the purpose of a power cut to the rules in actions/holds.ts that can block it. */
-const HOLD_ROW_BY_PURPOSE: Readonly<Record<Purpose, SwitchPurpose>> = {
+const HOLD_ACTION_BY_PURPOSE: Readonly<Record<RequestPurpose, SwitchPurpose>> = {
   operator: 'switch-operator',
   maintenance: 'switch-operator',
   ups: 'switch-ups',
@@ -38,21 +38,22 @@ const HOLD_ROW_BY_PURPOSE: Readonly<Record<Purpose, SwitchPurpose>> = {
   recovery: 'switch-recovery',
 }
 
-const isPaired = (state: State) => state.roundNow.now?.pair !== undefined
-const applicableGuards = (state: State) => (isPaired(state) ? PAIR_GUARDS : ALL_GUARDS)
+const isMultiInstance = (state: State) => state.roundNow.now?.pair !== undefined
+const applicableGuards = (state: State) => (isMultiInstance(state) ? MULTI_INSTANCE_GUARDS : SINGLE_INSTANCE_GUARDS)
 
 /** Returns the guards and holds that block cutting the power of `host` for `purpose`. An empty list allows the cut. */
-export function refusalsFor(
+export function listPowerCutHolds(
   state: State,
   host: HostPolicy,
-  purpose: Purpose,
-  now: At,
-  self?: PowerOperation,
-  unresponsive = unresponsiveHosts(state),
+  purpose: RequestPurpose,
+  now: Instant,
+  ownOperation?: PowerOperation,
+  unresponsive = createUnresponsiveHostLookup(state),
 ): Hold<GuardCode>[] {
-  const all = evaluateBlockingGuards(guardContextOf(state, host, purpose, now, self, unresponsive))
-  const found = self !== undefined && isProofCut(self) ? all.filter(appliesToProof) : all
-  return found.filter((hold, index) => found.findIndex(({ code }) => code === hold.code) === index)
+  const allHolds = evaluateBlockingGuards(buildGuardContext(state, host, purpose, now, ownOperation, unresponsive))
+  const applicableHolds =
+    ownOperation !== undefined && isRecoveryTestCut(ownOperation) ? allHolds.filter(appliesToRecoveryTest) : allHolds
+  return applicableHolds.filter((hold, index) => applicableHolds.findIndex(({ code }) => code === hold.code) === index)
 }
 
 /**
@@ -69,61 +70,64 @@ const GUARDS_SKIPPED_IN_RECOVERY_TEST: readonly GuardCode[] = [
   'outlet-name-mismatch',
 ]
 
-export function appliesToProof({ code }: Hold<GuardCode>): boolean {
+export function appliesToRecoveryTest({ code }: Hold<GuardCode>): boolean {
   return !GUARDS_SKIPPED_IN_RECOVERY_TEST.includes(code)
 }
 
-function evaluateBlockingGuards(situation: GuardContext, skipped?: GuardCode): Hold<GuardCode>[] {
-  const { state, host, purpose, now } = situation
+function evaluateBlockingGuards(context: GuardContext, skippedCode?: GuardCode): Hold<GuardCode>[] {
+  const { state, host, purpose, now } = context
   const holds: Hold<GuardCode>[] = []
   for (const { code, purposes, check } of applicableGuards(state)) {
-    const sentence = code !== skipped && purposes.includes(purpose) ? check(situation) : undefined
+    const sentence = code !== skippedCode && purposes.includes(purpose) ? check(context) : undefined
     if (sentence !== undefined) holds.push({ code, sentence })
   }
-  return holds.concat(holdsOn(state, HOLD_ROW_BY_PURPOSE[purpose], { host: host.name }, now))
+  return holds.concat(listActiveHolds(state, HOLD_ACTION_BY_PURPOSE[purpose], { host: host.name }, now))
 }
 
 /** Returns the result of every guard, including those that pass, for `explain`. */
 export function evaluateAllGuards(
   state: State,
   host: HostPolicy,
-  purpose: Purpose,
-  now: At,
-  self?: PowerOperation,
-  unresponsive = unresponsiveHosts(state),
+  purpose: RequestPurpose,
+  now: Instant,
+  ownOperation?: PowerOperation,
+  unresponsive = createUnresponsiveHostLookup(state),
 ): { code: GuardCode; holds: boolean; sentence: string }[] {
-  const refused = new Map(
-    refusalsFor(state, host, purpose, now, self, unresponsive).map(({ code, sentence }) => [code, sentence]),
+  const messagesByCode = new Map(
+    listPowerCutHolds(state, host, purpose, now, ownOperation, unresponsive).map(({ code, sentence }) => [
+      code,
+      sentence,
+    ]),
   )
-  return (isPaired(state) ? ALL_GUARD_CODES : SINGLE_INSTANCE_CODES).map((code) => ({
+  return (isMultiInstance(state) ? ALL_GUARD_CODES : SINGLE_INSTANCE_CODES).map((code) => ({
     code,
-    holds: refused.has(code),
-    sentence: refused.get(code) ?? GUARDS[code],
+    holds: messagesByCode.has(code),
+    sentence: messagesByCode.get(code) ?? GUARDS[code],
   }))
 }
 
-function guardContextOf(
+function buildGuardContext(
   state: State,
   host: HostPolicy,
-  purpose: Purpose,
-  now: At,
-  self: PowerOperation | undefined,
-  unresponsive: UnresponsiveHosts,
+  purpose: RequestPurpose,
+  now: Instant,
+  ownOperation: PowerOperation | undefined,
+  unresponsive: UnresponsiveHostLookup,
 ): GuardContext {
   return {
     state,
     now,
     host,
-    hostNow: state.hostsNow[host.name],
-    record: hostRecordOf(state, host.name),
+    liveHostState: state.hostsNow[host.name],
+    record: getHostRecord(state, host.name),
     purpose,
     unresponsive,
-    isHeldAnyway: (other) =>
-      isBlockedApartFromStorm(guardContextOf(state, other, purpose, now, undefined, unresponsive)),
-    self,
+    isBlockedByOtherGuard: (other) =>
+      isBlockedApartFromStorm(buildGuardContext(state, other, purpose, now, undefined, unresponsive)),
+    ownOperation,
   }
 }
 
-function isBlockedApartFromStorm(situation: GuardContext): boolean {
-  return evaluateBlockingGuards(situation, 'storm').some(({ code }) => code !== 'dry-run')
+function isBlockedApartFromStorm(context: GuardContext): boolean {
+  return evaluateBlockingGuards(context, 'storm').some(({ code }) => code !== 'dry-run')
 }

@@ -1,8 +1,8 @@
-import { durationText, list } from '../phrase.ts'
-import { possiblePowerReturns } from '../queries/power-returns.ts'
-import { roundOf } from '../state/initial.ts'
-import { sinceMs, sinceStartMs } from '../state/since.ts'
-import { type At, elapsedMs, reached } from '../time.ts'
+import { formatDurationText, formatList } from '../format.ts'
+import { listPossiblePowerRestorations } from '../queries/power-restorations.ts'
+import { elapsedSinceMs, processUptimeMs } from '../state/elapsed.ts'
+import { getRoundState } from '../state/initial.ts'
+import { elapsedMs, type Instant, isReached } from '../time.ts'
 import { type Guard, type GuardContext, RECOVERY_ONLY } from './guard.ts'
 
 /** Guards based on the host's probe results and on the state of the watchdog's own network. */
@@ -17,18 +17,18 @@ export const livenessGuards: readonly Guard[] = [
   { code: 'network-rescue', purposes: RECOVERY_ONLY, check: checkNetworkRescue },
 ]
 
-function checkHostAlive({ state, now, host, hostNow }: GuardContext): string | undefined {
-  const life = lastReplyOf(host, hostNow)
-  if (life === undefined) return undefined
+function checkHostAlive({ state, now, host, liveHostState }: GuardContext): string | undefined {
+  const lastReplyAt = getLastReplyTime(host, liveHostState)
+  if (lastReplyAt === undefined) return undefined
   const { intervalMs, failureThreshold } = state.policy
-  const ms = elapsedMs(life, now)
+  const ms = elapsedMs(lastReplyAt, now)
   if (ms > (failureThreshold - 0.5) * intervalMs) return undefined
-  return `${host.name} responded ${durationText(ms)} ago.`
+  return `${host.name} responded ${formatDurationText(ms)} ago.`
 }
 
-function lastReplyOf(host: GuardContext['host'], hostNow: GuardContext['hostNow']): At | undefined {
-  const lastLife = host.onWedged === 'cycle' ? hostNow?.lastUserlandLifeAt : hostNow?.lastLifeAt
-  return hasUserlandProbe(host) ? lastLife : hostNow?.lastLifeAt
+function getLastReplyTime(host: GuardContext['host'], hostNow: GuardContext['liveHostState']): Instant | undefined {
+  const lastReplyAt = host.onWedged === 'cycle' ? hostNow?.lastUserlandLifeAt : hostNow?.lastLifeAt
+  return hasUserlandProbe(host) ? lastReplyAt : hostNow?.lastLifeAt
 }
 
 function hasUserlandProbe(host: GuardContext['host']): boolean {
@@ -38,30 +38,30 @@ function hasUserlandProbe(host: GuardContext['host']): boolean {
 /**
  * Blocks unless every probe that could prove the host alive has a fresh result, and the failure threshold is reached.
  */
-function checkEvidenceMissing({ state, now, host, hostNow }: GuardContext): string | undefined {
+function checkEvidenceMissing({ state, now, host, liveHostState }: GuardContext): string | undefined {
   const { intervalMs, failureThreshold } = state.policy
   for (const { name, proves } of host.channels) {
     if (proves === 'none') continue
-    const latest = hostNow?.latest[name]
+    const latest = liveHostState?.latest[name]
     if (latest === undefined) return `The ${name} probe has not returned a result yet.`
     if (latest.says === 'probe-broken') return `The ${name} probe is not working: ${latest.detail}.`
     if (elapsedMs(latest.sentAt, now) > 2 * intervalMs) return `The last result from the ${name} probe is too old.`
   }
-  const rounds = Math.max(hostNow?.failures ?? 0, hostNow?.wedgedRounds ?? 0)
+  const rounds = Math.max(liveHostState?.failures ?? 0, liveHostState?.wedgedRounds ?? 0)
   if (rounds >= failureThreshold) return undefined
   return `${host.name} has not failed enough consecutive checks to be considered down (${rounds} of ${failureThreshold}).`
 }
 
-function checkWedged({ host, hostNow }: GuardContext): string | undefined {
-  if (hostNow?.verdict !== 'wedged' || host.onWedged === 'cycle') return undefined
+function checkWedged({ host, liveHostState }: GuardContext): string | undefined {
+  if (liveHostState?.verdict !== 'wedged' || host.onWedged === 'cycle') return undefined
   return `${host.name} is wedged: its kernel still responds. To power-cycle hosts in this state, set onWedged: cycle.`
 }
 
 function checkSelfIsolated({ state }: GuardContext): string | undefined {
-  const { referencesAnswer, isolatedSince, brokenChannels } = roundOf(state)
+  const { referencesAnswer, isolatedSince, brokenChannels } = getRoundState(state)
   if (referencesAnswer === true) return undefined
   if (referencesAnswer === false && isolatedSince === undefined && brokenChannels.length > 0) {
-    return `No reference target could be probed: the ${list(brokenChannels)} probe is not working.`
+    return `No reference target could be probed: the ${formatList(brokenChannels)} probe is not working.`
   }
   if (referencesAnswer === false)
     return 'No reference target responded to the last check: the problem may be the watchdog’s own network.'
@@ -69,34 +69,35 @@ function checkSelfIsolated({ state }: GuardContext): string | undefined {
 }
 
 function checkStartupGrace({ state, now }: GuardContext): string | undefined {
-  const { graceFrom, marksUnread } = roundOf(state)
+  const { graceFrom, marksUnread } = getRoundState(state)
   if (marksUnread === true) return 'The watchdog is still checking which outlets it turned off before it restarted.'
-  const leftMs = state.policy.startupGraceMs - elapsedMs(graceFrom, now)
-  if (leftMs <= 0) return undefined
-  return `The watchdog has only just started or resumed, and will wait another ${durationText(leftMs)} before acting.`
+  const remainingMs = state.policy.startupGraceMs - elapsedMs(graceFrom, now)
+  if (remainingMs <= 0) return undefined
+  return `The watchdog has only just started or resumed, and will wait another ${formatDurationText(remainingMs)} before acting.`
 }
 
 function checkBootGrace({ state, now, host, record }: GuardContext): string | undefined {
   const until = record.bootGraceUntil
   if (until === undefined) return undefined
-  if (reached(until, now)) return undefined
+  if (isReached(until, now)) return undefined
   // A deadline from an earlier boot is unreliable if the clock was set back, so the grace period is counted from the
   // start of this process.
-  const leftMs = until.bootId === now.bootId ? elapsedMs(now, until) : host.bootGraceMs - sinceStartMs(state, now)
-  if (leftMs <= 0) return undefined
-  return `${host.name} was powered on recently and has another ${durationText(leftMs)} to boot.`
+  const remainingMs =
+    until.bootId === now.bootId ? elapsedMs(now, until) : host.bootGraceMs - processUptimeMs(state, now)
+  if (remainingMs <= 0) return undefined
+  return `${host.name} was powered on recently and has another ${formatDurationText(remainingMs)} to boot.`
 }
 
 /**
  * A host that may have just regained power after a blackout gets the same time to boot as one that the watchdog turned
  * on.
  */
-function checkBootingAfterBlackout({ state, now, host, hostNow }: GuardContext): string | undefined {
-  const life = lastReplyOf(host, hostNow)
-  for (const { at, what } of possiblePowerReturns(state, host)) {
-    const agoMs = sinceMs(state, at, now)
-    if (agoMs >= host.bootGraceMs || (life !== undefined && elapsedMs(life, now) < agoMs)) continue
-    return `${host.name} may be booting after a blackout, because ${what} ${durationText(agoMs)} ago. It has another ${durationText(host.bootGraceMs - agoMs)} to boot.`
+function checkBootingAfterBlackout({ state, now, host, liveHostState }: GuardContext): string | undefined {
+  const lastReplyAt = getLastReplyTime(host, liveHostState)
+  for (const { at, what } of listPossiblePowerRestorations(state, host)) {
+    const agoMs = elapsedSinceMs(state, at, now)
+    if (agoMs >= host.bootGraceMs || (lastReplyAt !== undefined && elapsedMs(lastReplyAt, now) < agoMs)) continue
+    return `${host.name} may be booting after a blackout, because ${what} ${formatDurationText(agoMs)} ago. It has another ${formatDurationText(host.bootGraceMs - agoMs)} to boot.`
   }
   return undefined
 }
@@ -105,9 +106,10 @@ function checkBootingAfterBlackout({ state, now, host, hostNow }: GuardContext):
  * Gives the node's network rescue service time to restore a lost IP address. This does not apply to a host whose kernel
  * still replies, because that host has its address, or while the host is being power-cycled.
  */
-function checkNetworkRescue({ now, host, hostNow, self }: GuardContext): string | undefined {
-  if (host.rescueWaitMs === undefined || hostNow?.verdict !== 'down' || self !== undefined) return undefined
-  const leftMs = host.rescueWaitMs - elapsedMs(hostNow.verdictSince, now)
-  if (leftMs <= 0) return undefined
-  return `${host.name} may only have lost its IP address. Its network rescue service has another ${durationText(leftMs)} to restore the address.`
+function checkNetworkRescue({ now, host, liveHostState, ownOperation }: GuardContext): string | undefined {
+  if (host.rescueWaitMs === undefined || liveHostState?.verdict !== 'down' || ownOperation !== undefined)
+    return undefined
+  const remainingMs = host.rescueWaitMs - elapsedMs(liveHostState.verdictSince, now)
+  if (remainingMs <= 0) return undefined
+  return `${host.name} may only have lost its IP address. Its network rescue service has another ${formatDurationText(remainingMs)} to restore the address.`
 }

@@ -1,17 +1,17 @@
-import { count, durationText } from '../phrase.ts'
-import { conflictOfLevel, reachableLevels } from '../power/level.ts'
+import { formatCount, formatDurationText } from '../format.ts'
+import { findLevelConflict, reachableLevels } from '../power/level.ts'
 import type { OutletConflict } from '../power/outlet-conflicts.ts'
-import { turnedOffBy } from '../power/outlet-faults.ts'
-import { outletOf } from '../power/outlets.ts'
+import { describeTurnOffCause } from '../power/outlet-faults.ts'
+import { findOutletPolicy } from '../power/outlets.ts'
 import { requestsForTarget } from '../power/requests.ts'
 import { activePowerOutage } from '../queries/supply.ts'
+import { elapsedSinceMs } from '../state/elapsed.ts'
 import { AUTOMATIC_PURPOSES, OPERATION_NAMES, outletKey, type PowerOperation } from '../state/features/power.ts'
-import { feedsOf, metaOf } from '../state/initial.ts'
-import { allOutlets, policyIndex } from '../state/policy-index.ts'
-import { operationsIn } from '../state/rows.ts'
-import { sinceMs } from '../state/since.ts'
+import { getClusterFeeds, getMeta } from '../state/initial.ts'
+import { getPolicyIndex, listHostOutlets } from '../state/policy-index.ts'
+import { listOperations } from '../state/rows.ts'
 import type { HostRecord, State } from '../state/types.ts'
-import type { At } from '../time.ts'
+import type { Instant } from '../time.ts'
 import type { Guard, GuardContext } from './guard.ts'
 import { ALL_PURPOSES, RECOVERY_ONLY } from './guard.ts'
 
@@ -19,7 +19,7 @@ import { ALL_PURPOSES, RECOVERY_ONLY } from './guard.ts'
  * If a power operation has been unable to turn its outlets on for this long, it stops blocking the operations on other
  * power devices.
  */
-export const STUCK_AFTER_MS = 900_000
+export const OPERATION_STUCK_AFTER_MS = 900_000
 const DAY_MS = 86_400_000
 
 /** Guards on outlets, power devices, cycle limits and running power operations. */
@@ -30,7 +30,7 @@ export const powerGuards: readonly Guard[] = [
   {
     code: 'outlet-missing',
     purposes: ALL_PURPOSES,
-    check: (situation) => outletConflictMessage(situation, 'outlet-missing'),
+    check: (context) => outletConflictMessage(context, 'outlet-missing'),
   },
   { code: 'identity-mismatch', purposes: ALL_PURPOSES, check: checkDeviceIdentity },
   { code: 'power-device-unreachable', purposes: ALL_PURPOSES, check: checkDeviceReachable },
@@ -39,7 +39,7 @@ export const powerGuards: readonly Guard[] = [
   {
     code: 'outlet-name-mismatch',
     purposes: AUTOMATIC_PURPOSES,
-    check: (situation) => outletConflictMessage(situation, 'outlet-name-mismatch'),
+    check: (context) => outletConflictMessage(context, 'outlet-name-mismatch'),
   },
   { code: 'switched-off-by-operator', purposes: AUTOMATIC_PURPOSES, check: checkSwitchedOff },
   { code: 'shut-down', purposes: RECOVERY_ONLY, check: checkStandbyDraw },
@@ -54,7 +54,7 @@ function checkAlreadyBooting({ state, host }: GuardContext): string | undefined 
   const watts = (host.levels[0] ?? []).map(
     ({ device, outlet }) => state.devicesNow[device]?.readings[outlet]?.watts ?? 0,
   )
-  const sum = watts.reduce((all, one) => all + one, 0)
+  const sum = watts.reduce((total, outletWatts) => total + outletWatts, 0)
   return sum > state.policy.standbyWatts
     ? `${host.name} is drawing ${sum.toFixed(0)} W, so it appears to be booting.`
     : undefined
@@ -66,14 +66,14 @@ function checkHasPowerDevice({ host }: GuardContext): string | undefined {
     : `No power device is configured for ${host.name}, so the watchdog only monitors it.`
 }
 
-function checkProtectedOutlet({ state, host, self }: GuardContext): string | undefined {
-  if (self?.overridesProtected === true) return undefined
-  const index = policyIndex(state.policy)
-  const ref = allOutlets(host).find(
-    (each) => index.hasProtectedOutlet(each.device) && outletOf(state, each)?.protected === true,
+function checkProtectedOutlet({ state, host, ownOperation }: GuardContext): string | undefined {
+  if (ownOperation?.overridesProtected === true) return undefined
+  const index = getPolicyIndex(state.policy)
+  const ref = listHostOutlets(host).find(
+    (candidate) => index.hasProtectedOutlet(candidate.device) && findOutletPolicy(state, candidate)?.protected === true,
   )
   if (ref === undefined) return undefined
-  const label = outletOf(state, ref)?.label
+  const label = findOutletPolicy(state, ref)?.label
   return `Outlet ${outletKey(ref)}${label === undefined ? '' : ` (${label})`} is protected. It can only be switched manually, with --protected.`
 }
 
@@ -81,12 +81,12 @@ function checkRunsWatchdog({ state, host, purpose }: GuardContext): string | und
   // The `peers-unknown` guard blocks automatic cycles of a host that is not matched to a node. Operators bypass that
   // guard, so they need this check.
   for (const { unmatched, ownNodeWithoutHost: node } of purpose === 'operator'
-    ? Object.values(feedsOf(state).peers)
+    ? Object.values(getClusterFeeds(state).peers)
     : []) {
     if (node === undefined || unmatched === undefined || !Object.hasOwn(unmatched, host.name)) continue
     return `The watchdog runs in a guest on node ${node}, which may be ${host.name}. ${unmatched[host.name]}`
   }
-  if (feedsOf(state).peers[host.cluster]?.carriesUs.includes(host.name) === true) {
+  if (getClusterFeeds(state).peers[host.cluster]?.carriesUs.includes(host.name) === true) {
     return `The watchdog runs in a guest on ${host.name}.`
   }
   if (!host.runsHere) return undefined
@@ -94,14 +94,14 @@ function checkRunsWatchdog({ state, host, purpose }: GuardContext): string | und
 }
 
 function checkDeviceIdentity({ state, host }: GuardContext): string | undefined {
-  const bad = allOutlets(host).find(({ device }) => state.devicesNow[device]?.identityOk === false)
-  if (bad === undefined) return undefined
-  return `${bad.device} does not match its pinned identity. If it was replaced, run proxmox-watchdog devices accept ${bad.device}.`
+  const mismatchedOutlet = listHostOutlets(host).find(({ device }) => state.devicesNow[device]?.identityOk === false)
+  if (mismatchedOutlet === undefined) return undefined
+  return `${mismatchedOutlet.device} does not match its pinned identity. If it was replaced, run proxmox-watchdog devices accept ${mismatchedOutlet.device}.`
 }
 
-function checkDeviceReachable({ state, host, self }: GuardContext): string | undefined {
-  if (host.levels.length === 0 || reachableLevels(state, host, self?.level ?? 0).length > 0) return undefined
-  const devices = [...new Set(allOutlets(host).map(({ device }) => device))]
+function checkDeviceReachable({ state, host, ownOperation }: GuardContext): string | undefined {
+  if (host.levels.length === 0 || reachableLevels(state, host, ownOperation?.level ?? 0).length > 0) return undefined
+  const devices = [...new Set(listHostOutlets(host).map(({ device }) => device))]
   const reasons = devices.map((device) => {
     const error = state.devicesNow[device]?.lastError
     return `${device}: ${error?.sentence ?? 'not checked yet'}`
@@ -113,20 +113,21 @@ function checkDeviceReachable({ state, host, self }: GuardContext): string | und
  * Allows one power operation at a time, with a pause in between. Starting a host after a power failure interrupts
  * nothing, so such a start skips the pause and may overlap with other starts.
  */
-function checkCycleInFlight({ state, now, host, self, purpose }: GuardContext): string | undefined {
+function checkCycleInFlight({ state, now, host, ownOperation, purpose }: GuardContext): string | undefined {
   const isStart = purpose === 'ups' && activePowerOutage(state)?.hosts[host.name]?.offAt !== undefined
-  for (const operation of operationsIn(state.operations)) {
-    if (operation.id === self?.id) continue
-    if (isStart && allowsConcurrentStart(operation, allOutlets(host))) continue
-    if (hasFinishedCutting(operation) && !sharesDevice(operation, allOutlets(host))) continue
+  for (const operation of listOperations(state.operations)) {
+    if (operation.id === ownOperation?.id) continue
+    if (isStart && allowsConcurrentStart(operation, listHostOutlets(host))) continue
+    if (hasFinishedCutting(operation) && !sharesDevice(operation, listHostOutlets(host))) continue
     return `The ${OPERATION_NAMES[operation.kind]} of ${operation.target} is in progress, and only one host can be switched at a time.`
   }
-  if (isStart || purpose === 'operator' || (self !== undefined && self.phase !== 'checking')) return undefined
-  const ended = metaOf(state).lastCycleEndedAt
-  if (ended === undefined) return undefined
-  const leftMs = state.policy.cycleSpacingMs - sinceMs(state, ended, now)
-  if (leftMs <= 0) return undefined
-  return `A power cycle has just finished. The next one can start in ${durationText(leftMs)}.`
+  if (isStart || purpose === 'operator' || (ownOperation !== undefined && ownOperation.phase !== 'checking'))
+    return undefined
+  const lastCycleEnd = getMeta(state).lastCycleEndedAt
+  if (lastCycleEnd === undefined) return undefined
+  const remainingMs = state.policy.cycleSpacingMs - elapsedSinceMs(state, lastCycleEnd, now)
+  if (remainingMs <= 0) return undefined
+  return `A power cycle has just finished. The next one can start in ${formatDurationText(remainingMs)}.`
 }
 
 /**
@@ -138,8 +139,8 @@ export function allowsConcurrentStart(
   refs: readonly { device: string }[],
 ): boolean {
   if (phase !== 'all-on' || aborted !== undefined) return false
-  const own = outlets.filter(({ ref }) => refs.some(({ device }) => device === ref.device))
-  return own.every(({ step }) => step === 'settling' || step === 'on')
+  const sameDeviceOutlets = outlets.filter(({ ref }) => refs.some(({ device }) => device === ref.device))
+  return sameDeviceOutlets.every(({ step }) => step === 'settling' || step === 'on')
 }
 
 /**
@@ -163,27 +164,29 @@ function checkMappingSuspect({ record }: GuardContext): string | undefined {
  * the outlets that it uses are checked.
  */
 function outletConflictMessage(
-  { state, host, purpose, self }: GuardContext,
+  { state, host, purpose, ownOperation }: GuardContext,
   code: OutletConflict['code'],
 ): string | undefined {
-  const answering = reachableLevels(state, host, 0)
-  const levels = self !== undefined ? [self.level] : answering.length > 0 ? answering : [...host.levels.keys()]
-  const doubts = levels.map((level) => conflictOfLevel(state, host, level, purpose))
-  return doubts.includes(undefined) ? undefined : doubts.find((doubt) => doubt?.code === code)?.sentence
+  const usableLevels = reachableLevels(state, host, 0)
+  const levels =
+    ownOperation !== undefined ? [ownOperation.level] : usableLevels.length > 0 ? usableLevels : [...host.levels.keys()]
+  const conflicts = levels.map((level) => findLevelConflict(state, host, level, purpose))
+  return conflicts.includes(undefined) ? undefined : conflicts.find((conflict) => conflict?.code === code)?.sentence
 }
 
 function checkSwitchedOff({ state, host }: GuardContext): string | undefined {
-  const order = requestsForTarget(state, host.name).find(
+  const offRequest = requestsForTarget(state, host.name).find(
     ({ goal, purpose }) => goal === 'off' && purpose !== 'recovery',
   )
-  if (order !== undefined) return `${host.name} is being kept off at the request of ${order.by}: ${order.reason}.`
+  if (offRequest !== undefined)
+    return `${host.name} is being kept off at the request of ${offRequest.by}: ${offRequest.reason}.`
   for (const ref of host.levels[0] ?? []) {
     const outlet = state.outlets[outletKey(ref)]
     if (outlet?.offOnPurpose !== undefined)
       return `Outlet ${outletKey(ref)} is off at the request of ${outlet.offOnPurpose.by}.`
     if (outlet?.manuallyOffSince !== undefined) {
       const advice = outlet.tripped === undefined ? 'Turn it on when you are done.' : 'Check the device and its load.'
-      return `Outlet ${outletKey(ref)} was turned off ${turnedOffBy(outlet)}. ${advice}`
+      return `Outlet ${outletKey(ref)} was turned off ${describeTurnOffCause(outlet)}. ${advice}`
     }
   }
   return undefined
@@ -194,10 +197,10 @@ function checkSwitchedOff({ state, host }: GuardContext): string | undefined {
  */
 function checkStandbyDraw({ state, host }: GuardContext): string | undefined {
   const limit = state.policy.standbyWatts
-  const legs = host.levels[0] ?? []
-  if (limit <= 0 || legs.length === 0) return undefined
+  const outlets = host.levels[0] ?? []
+  if (limit <= 0 || outlets.length === 0) return undefined
   let total = 0
-  for (const { device, outlet } of legs) {
+  for (const { device, outlet } of outlets) {
     const reading = state.devicesNow[device]?.readings[outlet]
     if (reading?.watts === undefined || reading.state !== 'on') return undefined
     total += reading.watts
@@ -206,24 +209,24 @@ function checkStandbyDraw({ state, host }: GuardContext): string | undefined {
   return `${host.name} is drawing only ${total.toFixed(1)} W, so it was shut down or its power supply has failed.`
 }
 
-export function countCyclesInLastDay(state: State, record: HostRecord, now: At): number {
-  return record.cycleTimes.filter((at) => sinceMs(state, at, now) < DAY_MS).length
+export function countCyclesInLastDay(state: State, record: HostRecord, now: Instant): number {
+  return record.cycleTimes.filter((at) => elapsedSinceMs(state, at, now) < DAY_MS).length
 }
 
 /**
  * Enforces the power cycle limits per outage and per 24 hours. A host that was locked out stays blocked even after
  * those limits have reset.
  */
-function checkCycleLimit({ state, now, record, self }: GuardContext): string | undefined {
+function checkCycleLimit({ state, now, record, ownOperation }: GuardContext): string | undefined {
   // A power cycle that has begun is already included in the count, so it is not checked against the limit again.
-  if (self !== undefined && self.phase !== 'checking') return undefined
+  if (ownOperation !== undefined && ownOperation.phase !== 'checking') return undefined
   if (record.lockout !== undefined) return record.lockout.sentence
   const { maxCyclesPerOutage, maxCyclesPerDay } = state.policy
   const cycles = record.outage?.cycles ?? 0
   if (cycles >= maxCyclesPerOutage)
-    return `${count(cycles, 'power cycle')} did not help, and the limit for one outage has been reached.`
-  const recent = countCyclesInLastDay(state, record, now)
-  if (recent >= maxCyclesPerDay)
-    return `The host has reached the daily limit, with ${count(recent, 'power cycle')} in the last 24 hours.`
+    return `${formatCount(cycles, 'power cycle')} did not help, and the limit for one outage has been reached.`
+  const recentCycles = countCyclesInLastDay(state, record, now)
+  if (recentCycles >= maxCyclesPerDay)
+    return `The host has reached the daily limit, with ${formatCount(recentCycles, 'power cycle')} in the last 24 hours.`
   return undefined
 }

@@ -1,7 +1,7 @@
 import type { GuardCode } from '../codes.ts'
 
 /** A short clause for each guard, which completes the sentence "The host will not be power-cycled because ...". */
-export const BLOCKED_BECAUSE: Readonly<Record<GuardCode, string>> = {
+export const GUARD_REASON_CLAUSES: Readonly<Record<GuardCode, string>> = {
   'host-alive': 'it responded recently',
   'self-isolated': 'the watchdog may be cut off from the network',
   storm: 'too many hosts are not responding',

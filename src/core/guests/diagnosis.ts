@@ -1,6 +1,6 @@
-import { guestTitle } from '../cluster/guest-duty.ts'
+import { formatGuestName } from '../cluster/guest-state.ts'
 import type { GuestModel } from '../cluster/model-types.ts'
-import { list } from '../phrase.ts'
+import { formatList } from '../format.ts'
 import type {
   GuestBoot,
   GuestInspection,
@@ -23,7 +23,7 @@ export type WatchdogFacts = {
 export type Diagnosis = { readonly verdict: WatchdogVerdict; readonly sentence: string }
 
 /** Determines whether the watchdog would expire if the guest hung now. */
-export function diagnose(facts: WatchdogFacts): Diagnosis {
+export function diagnoseVmWatchdog(facts: WatchdogFacts): Diagnosis {
   const { settings, sample, boot, trouble = '' } = facts
   if (sample.state === 'watchdog') return { verdict: 'paused', sentence: pausedVmAdvice(sample.vmid) }
   if (settings.current === undefined) {
@@ -39,33 +39,39 @@ export function diagnose(facts: WatchdogFacts): Diagnosis {
     }
   }
   if (boot === undefined) return { verdict: 'unknown', sentence: `The guest cannot be inspected. ${trouble}`.trim() }
-  if (boot.timer === undefined) return { verdict: 'unfed', sentence: whyNoDriver(facts.inspection) }
-  return diagnoseFeeding(boot.timer, facts.inspection?.feeders ?? [])
+  if (boot.timer === undefined) return { verdict: 'unfed', sentence: explainMissingDriver(facts.inspection) }
+  return diagnoseWatchdogTimer(boot.timer, facts.inspection?.feeders ?? [])
 }
 
 export function pausedVmAdvice(vmid: number): string {
   return `The watchdog expired and paused the VM. To restart the VM, run this on its node: qm reset ${vmid} && qm resume ${vmid}`
 }
 
-function whyNoDriver(inspection: GuestInspection | undefined): string {
+function explainMissingDriver(inspection: GuestInspection | undefined): string {
   if (inspection?.module === 'missing') {
-    const cloud = inspection.kernel.includes('-cloud-') ? ' Debian’s cloud kernels are built without it.' : ''
-    return `Kernel ${inspection.kernel} has no i6300esb module.${cloud}`
+    const cloudKernelNote = inspection.kernel.includes('-cloud-') ? ' Debian’s cloud kernels are built without it.' : ''
+    return `Kernel ${inspection.kernel} has no i6300esb module.${cloudKernelNote}`
   }
   if (inspection?.module === 'loaded') return 'The i6300esb module is loaded, but has found no device.'
   const files = inspection?.blacklists ?? []
-  return `The i6300esb module is not loaded${files.length === 0 ? '' : `: it is blacklisted in ${list(files)}`}.`
+  return `The i6300esb module is not loaded${files.length === 0 ? '' : `: it is blacklisted in ${formatList(files)}`}.`
 }
 
-function diagnoseFeeding(timer: NonNullable<GuestBoot['timer']>, feeders: GuestInspection['feeders']): Diagnosis {
+function diagnoseWatchdogTimer(timer: NonNullable<GuestBoot['timer']>, feeders: GuestInspection['feeders']): Diagnosis {
   if (timer.active) {
-    const program = feeders.find((each) => each.timer === timer.name)?.program ?? 'A program'
-    const who = program === 'systemd' ? 'systemd (RuntimeWatchdogSec)' : program
-    return { verdict: 'fed', sentence: `${who} feeds /dev/${timer.name}, with a timeout of ${timer.timeoutS} s.` }
+    const program = feeders.find((feeder) => feeder.timer === timer.name)?.program ?? 'A program'
+    const programLabel = program === 'systemd' ? 'systemd (RuntimeWatchdogSec)' : program
+    return {
+      verdict: 'fed',
+      sentence: `${programLabel} feeds /dev/${timer.name}, with a timeout of ${timer.timeoutS} s.`,
+    }
   }
-  const [other] = feeders
-  const instead = other === undefined ? '' : ` ${other.program} feeds a different watchdog device, /dev/${other.timer}.`
-  return { verdict: 'unfed', sentence: `No program has opened /dev/${timer.name}.${instead}` }
+  const [otherFeeder] = feeders
+  const otherDeviceNote =
+    otherFeeder === undefined
+      ? ''
+      : ` ${otherFeeder.program} feeds a different watchdog device, /dev/${otherFeeder.timer}.`
+  return { verdict: 'unfed', sentence: `No program has opened /dev/${timer.name}.${otherDeviceNote}` }
 }
 
 export function isSameDevice(a: WatchdogDevice | undefined, b: WatchdogDevice | undefined): boolean {
@@ -77,14 +83,14 @@ export function restartAdvice(guest: GuestModel, { current, next }: WatchdogSett
   if (isSameDevice(current, next)) return undefined
   return (
     `The change takes effect when Proxmox next starts the VM: run qm reboot ${guest.vmid} on ${guest.node}. ` +
-    `${guestTitle(guest)} will be unavailable while it shuts down and boots. ` +
+    `${formatGuestName(guest)} will be unavailable while it shuts down and boots. ` +
     'A reboot from inside the VM, a reset or a live migration is not enough.'
   )
 }
 
 /** Returns the reason why a VM must not be hung on purpose to test its watchdog, if there is one. */
-export function whyHangTestIsUnsafe(facts: WatchdogFacts): string | undefined {
-  const { verdict, sentence } = diagnose(facts)
+export function explainUnsafeHangTest(facts: WatchdogFacts): string | undefined {
+  const { verdict, sentence } = diagnoseVmWatchdog(facts)
   if (verdict !== 'fed') return sentence
   const action = facts.settings.current?.action
   if (action !== 'reset') return `Its watchdog’s action is ${action}, so the VM would not restart after a hang.`

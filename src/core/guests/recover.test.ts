@@ -1,19 +1,19 @@
 import { expect, test } from 'vitest'
 import { buildClusterModel } from '../cluster/model.ts'
+import { allNodesIsolated, allViewsStale } from '../cluster/testing/fixtures.ts'
 import {
   ago,
   buildClusterViews,
-  config,
+  buildGuestConfig,
   guest,
   NOW,
-  read,
   storage,
   type TestClusterSpec,
+  timedReading,
 } from '../cluster/testing/lab.ts'
-import { allNodesIsolated, allViewsStale } from '../cluster/testing/situations.ts'
 import { type GuestMonitorState, INITIAL_GUEST_MONITOR_STATE } from '../state/features/guests.ts'
-import { decideRecovery, externalHold } from './recover.ts'
-import { recordAgentPing, recordSample } from './signs.ts'
+import { recordAgentPing, recordSample } from './activity.ts'
+import { decideRecovery, findExternalHold } from './recover.ts'
 
 const policy = {
   afterMs: 300_000,
@@ -25,11 +25,11 @@ const policy = {
 
 const still = (seconds: number, misses: number): GuestMonitorState => ({
   record: { ...INITIAL_GUEST_MONITOR_STATE.record, run: { agentAnswered: true } },
-  signs: {
+  observations: {
     sample: { vmid: 100, state: 'running', uptimeS: 9_000, activityBytes: 0 },
-    stillSince: ago(seconds),
+    inactiveSince: ago(seconds),
     misses,
-    probesDead: true,
+    areProbesDown: true,
   },
 })
 
@@ -37,12 +37,12 @@ function decided(spec: TestClusterSpec, own = still(300, 3), other = INITIAL_GUE
   const storages = [storage('pve1', 'local'), storage('pve1', 'nas', { status: 'unknown' })]
   const guests = [guest(100, 'pve1'), guest(101, 'pve2')]
   const model = buildClusterModel(buildClusterViews({ guests, storages, ...needing('local'), ...spec }), NOW)
-  const tracks = new Map(Object.entries({ 'qemu/100': own, 'qemu/101': other }))
-  const decision = decideRecovery({ guest: model.guests[0]!, model, tracks, policy, site: undefined, now: NOW })
+  const guestStates = new Map(Object.entries({ 'qemu/100': own, 'qemu/101': other }))
+  const decision = decideRecovery({ guest: model.guests[0]!, model, guestStates, policy, site: undefined, now: NOW })
   return decision.do === 'hold' ? decision.hold.code : decision.do
 }
 
-const needing = (...storages: string[]) => ({ configs: { 'qemu/100': config({ storages }) } })
+const needing = (...storages: string[]) => ({ configs: { 'qemu/100': buildGuestConfig({ storages }) } })
 const inHa = (state: string) => ({ ha: { services: [{ sid: 'vm:100', node: 'pve1', state }] } })
 
 test.each<[string, string, TestClusterSpec]>([
@@ -52,9 +52,13 @@ test.each<[string, string, TestClusterSpec]>([
   [
     'Ceph cannot serve data',
     'storage',
-    { view: { ceph: read({ health: 'HEALTH_WARN', checks: ['PG_AVAILABILITY'] }) } },
+    { view: { ceph: timedReading({ health: 'HEALTH_WARN', checks: ['PG_AVAILABILITY'] }) } },
   ],
-  ['Ceph has slow operations', 'storage', { view: { ceph: read({ health: 'HEALTH_WARN', checks: ['SLOW_OPS'] }) } }],
+  [
+    'Ceph has slow operations',
+    'storage',
+    { view: { ceph: timedReading({ health: 'HEALTH_WARN', checks: ['SLOW_OPS'] }) } },
+  ],
   ['HA keeps it started', 'reset', inHa('started')],
   ['HA migrates it', 'ha-busy', inHa('migrate')],
   ['its node is in HA maintenance', 'maintenance', { ha: { maintenanceWanted: ['pve1'] } }],
@@ -82,16 +86,21 @@ test('an untrusted view, an unknown run state and unknown storages each hold a r
     NOW,
   )
   const vm = { ...model.guests[0]!, needs: ['local'] }
-  expect(externalHold(vm, model)).toBeUndefined()
-  expect(externalHold(vm, { ...model, trusted: false })?.code).toBe('cluster-unknown')
-  expect(externalHold({ ...vm, running: undefined }, model)?.code).toBe('cluster-unknown')
-  expect(externalHold({ ...vm, needs: undefined }, { ...model, storages: [] })?.code).toBe('storage')
+  expect(findExternalHold(vm, model)).toBeUndefined()
+  expect(findExternalHold(vm, { ...model, trusted: false })?.code).toBe('cluster-unknown')
+  expect(findExternalHold({ ...vm, running: undefined }, model)?.code).toBe('cluster-unknown')
+  expect(findExternalHold({ ...vm, needs: undefined }, { ...model, storages: [] })?.code).toBe('storage')
 })
 
 test('after a gap between two samples the signs of a hang are collected anew', () => {
-  const { record, signs } = still(300, 3)
+  const { record, observations } = still(300, 3)
   const missesAfter = (seconds: number) =>
-    recordSample({ record, signs: { ...signs, sampledAt: ago(seconds) } }, signs.sample!, NOW, 90_000).signs.misses
+    recordSample(
+      { record, observations: { ...observations, sampledAt: ago(seconds) } },
+      observations.sample!,
+      NOW,
+      90_000,
+    ).observations.misses
   expect([missesAfter(90), missesAfter(91)]).toEqual([3, undefined])
 })
 
@@ -99,6 +108,6 @@ test('the budget of an outage comes back only after the VM has been healthy for 
   const record = { ...INITIAL_GUEST_MONITOR_STATE.record, outageResets: 2 }
   const patient = { ...policy, clearAfterHealthyMs: 60_000 }
   const spentAfter = (seconds: number) =>
-    recordAgentPing({ record, signs: { healthySince: ago(seconds) } }, true, patient, NOW).record.outageResets
+    recordAgentPing({ record, observations: { healthySince: ago(seconds) } }, true, patient, NOW).record.outageResets
   expect([spentAfter(59), spentAfter(60)]).toEqual([2, 0])
 })

@@ -1,7 +1,7 @@
 import { isTaskForGuest } from '../cluster/tasks.ts'
 import type { Task } from '../cluster/types.ts'
-import { count } from '../phrase.ts'
-import { parseLine } from '../reboots/journal-line.ts'
+import { formatCount } from '../format.ts'
+import { parseJournalLine } from '../reboots/journal-line.ts'
 import type {
   GuestBoot,
   GuestEvent,
@@ -11,13 +11,13 @@ import type {
   WatchdogAction,
   WatchdogDevice,
 } from '../state/features/guests.ts'
-import { type At, elapsedMs } from '../time.ts'
+import { elapsedMs, type Instant } from '../time.ts'
 
 /**
- * The updated tracking state of a VM. If a new expiry of the VM's watchdog was detected, `witness` names the source
+ * The updated tracking state of a VM. If a new expiry of the VM's watchdog was detected, `resetSource` names the source
  * that reported it.
  */
-export type TrackUpdate = GuestMonitorState & { readonly witness?: ResetSource }
+export type GuestMonitorUpdate = GuestMonitorState & { readonly resetSource?: ResetSource }
 
 /**
  * How long to wait for the journal or the guest agent to explain a VM restart before it counts as a probable watchdog
@@ -26,7 +26,7 @@ export type TrackUpdate = GuestMonitorState & { readonly witness?: ResetSource }
 export const RESET_EVIDENCE_WAIT_MS = 180_000
 /** The maximum delay with which the journal may show an expiry that another source has already reported. */
 const JOURNAL_LAG_MS = 3_600_000
-const MAX_LINES = 20
+const MAX_STORED_JOURNAL_LINES = 20
 
 export type QemuEvent = { readonly vmid: number; readonly event: string; readonly line: string }
 
@@ -34,9 +34,9 @@ export type QemuEvent = { readonly vmid: number; readonly event: string; readonl
  * Extracts QEMU events from journal lines. `qmeventd -v` logs them as `100: got QMP event: WATCHDOG` (qmeventd.c of
  * qemu-server 9.2.6).
  */
-export function qemuEventsIn(lines: readonly string[]): readonly QemuEvent[] {
+export function parseQemuEvents(lines: readonly string[]): readonly QemuEvent[] {
   return lines.flatMap((line) => {
-    const parsed = line.includes('got QMP event') ? parseLine(line) : undefined
+    const parsed = line.includes('got QMP event') ? parseJournalLine(line) : undefined
     if (parsed?.identifier !== 'qmeventd') return []
     const [, vmid, event] = /^(\d{3,9}): got QMP event: (WATCHDOG|RESET)$/.exec(parsed.message) ?? []
     return event === undefined ? [] : [{ vmid: Number(vmid), event, line }]
@@ -44,89 +44,105 @@ export function qemuEventsIn(lines: readonly string[]): readonly QemuEvent[] {
 }
 
 export function recordQemuEvent(
-  { record, signs }: GuestMonitorState,
+  { record, observations }: GuestMonitorState,
   { event, line }: QemuEvent,
-  now: At,
-): TrackUpdate {
-  if (event === 'RESET') return { record, signs: { ...signs, loggedResetAt: now } }
-  if (record.lines.includes(line)) return { record, signs }
-  const noted = { ...record, lines: [...record.lines, line].slice(-MAX_LINES) }
-  const unlogged = unloggedExpiryCount({ record, signs }, now)
-  if (record.last === undefined || unlogged === 0) return countExpiry({ record: noted, signs }, 'journal', now)
-  return { record: { ...noted, last: { ...record.last, unlogged: unlogged - 1 } }, signs }
+  now: Instant,
+): GuestMonitorUpdate {
+  if (event === 'RESET') return { record, observations: { ...observations, loggedResetAt: now } }
+  if (record.lines.includes(line)) return { record, observations }
+  const updatedRecord = { ...record, lines: [...record.lines, line].slice(-MAX_STORED_JOURNAL_LINES) }
+  const unlogged = unloggedExpiryCount({ record, observations }, now)
+  if (record.last === undefined || unlogged === 0)
+    return countExpiry({ record: updatedRecord, observations }, 'journal', now)
+  return { record: { ...updatedRecord, last: { ...record.last, unlogged: unlogged - 1 } }, observations }
 }
 
 /** Resets the tracking state when the QEMU process changes, because a restore, rollback or migration is not a reset. */
-export function resetTrackIfProcessChanged(track: GuestMonitorState, sample: VmSample): GuestMonitorState {
-  const { record, signs } = track
+export function resetIfProcessChanged(monitor: GuestMonitorState, sample: VmSample): GuestMonitorState {
+  const { record, observations } = monitor
   // Also compare the uptime, because the PID may be the same after the node reboots.
-  if (record.run.process === sample.process && sample.uptimeS >= (signs.sample?.uptimeS ?? 0)) return track
-  return { record: { ...record, run: { process: sample.process } }, signs: {} }
+  if (record.run.process === sample.process && sample.uptimeS >= (observations.sample?.uptimeS ?? 0)) return monitor
+  return { record: { ...record, run: { process: sample.process } }, observations: {} }
 }
 
-export function recordRunState(track: GuestMonitorState, { state }: VmSample, now: At): TrackUpdate {
-  const { record, signs } = track
+export function recordRunState(monitor: GuestMonitorState, { state }: VmSample, now: Instant): GuestMonitorUpdate {
+  const { record, observations } = monitor
   const paused = state === 'watchdog'
-  if (state === 'unresponsive') return track
+  if (state === 'unresponsive') return monitor
   if (paused === (record.run.paused === true))
-    return hasEvidenceWaitElapsed(track, now) ? markExpiryReportedBy(track, 'status') : track
-  const changed = { record: { ...record, run: { ...record.run, paused } }, signs }
+    return hasEvidenceWaitElapsed(monitor, now) ? markExpiryReported(monitor, 'status') : monitor
+  const changed = { record: { ...record, run: { ...record.run, paused } }, observations }
   return paused ? recordExpiry(changed, 'status', now) : changed
 }
 
 /**
  * Detects a restart from the page fault counter, which freezes while the guest hangs and restarts with the new kernel.
  */
-export function recordPageFaults(track: GuestMonitorState, { faults }: VmSample, now: At): GuestMonitorState {
-  const before = track.signs.faults
-  if (faults === undefined || faults === before?.count) return track
-  const next = { record: track.record, signs: { ...track.signs, faults: { count: faults, changedAt: now } } }
-  if (before === undefined) return next
-  if (faults > before.count) return hasEvidenceWaitElapsed(track, now) ? markExpiryReportedBy(next, 'balloon') : next
-  if (isReportPendingFrom(track, 'balloon')) return markExpiryReportedBy(next, 'balloon')
-  return { ...next, signs: { ...next.signs, restart: track.signs.restart ?? { from: before.changedAt, at: now } } }
+export function recordPageFaults(monitor: GuestMonitorState, { faults }: VmSample, now: Instant): GuestMonitorState {
+  const previous = monitor.observations.faults
+  if (faults === undefined || faults === previous?.count) return monitor
+  const next = {
+    record: monitor.record,
+    observations: { ...monitor.observations, faults: { count: faults, changedAt: now } },
+  }
+  if (previous === undefined) return next
+  if (faults > previous.count) return hasEvidenceWaitElapsed(monitor, now) ? markExpiryReported(next, 'balloon') : next
+  if (isAwaitingSourceReport(monitor, 'balloon')) return markExpiryReported(next, 'balloon')
+  return {
+    ...next,
+    observations: {
+      ...next.observations,
+      restart: monitor.observations.restart ?? { from: previous.changedAt, at: now },
+    },
+  }
 }
 
 /**
  * Records a boot of a guest. The watchdog driver's `bootstatus` flag stays set until the next boot, so the flag
  * indicates a new watchdog reset only if this boot is known to be new.
  */
-export function recordGuestBoot({ record, signs }: GuestMonitorState, boot: GuestBoot, now: At): TrackUpdate {
+export function recordGuestBoot(
+  { record, observations }: GuestMonitorState,
+  boot: GuestBoot,
+  now: Instant,
+): GuestMonitorUpdate {
   // The agent may start before the driver is loaded, so wait for the driver before evaluating the boot.
   if (boot.timer === undefined) {
     const restart =
-      signs.restart && elapsedMs(signs.restart.at, now) < RESET_EVIDENCE_WAIT_MS ? signs.restart : undefined
-    return { record, signs: { ...signs, boot, restart } }
+      observations.restart && elapsedMs(observations.restart.at, now) < RESET_EVIDENCE_WAIT_MS
+        ? observations.restart
+        : undefined
+    return { record, observations: { ...observations, boot, restart } }
   }
-  const known = record.run.bootId
-  const isNew = known === undefined ? signs.restart !== undefined : known !== boot.id
+  const previousBootId = record.run.bootId
+  const isNew = previousBootId === undefined ? observations.restart !== undefined : previousBootId !== boot.id
   const next = {
     record: { ...record, run: { ...record.run, bootId: boot.id } },
-    signs: { ...signs, boot, restart: undefined },
+    observations: { ...observations, boot, restart: undefined },
   }
-  if (!isNew || !boot.timer.causedBoot) return markExpiryReportedBy(next, 'agent')
-  const noticed = recordExpiry(next, 'agent', now)
-  return signs.restart === undefined ? noticed : { ...noticed, ...markExpiryReportedBy(noticed, 'balloon') }
+  if (!isNew || !boot.timer.causedBoot) return markExpiryReported(next, 'agent')
+  const update = recordExpiry(next, 'agent', now)
+  return observations.restart === undefined ? update : { ...update, ...markExpiryReported(update, 'balloon') }
 }
 
-const RESTARTING_TASK = /^(?:qm(?:reset|reboot|start|stop|shutdown|rollback|restore|resume)|qmigrate|ha\w+)$/
+const RESTART_TASK_PATTERN = /^(?:qm(?:reset|reboot|start|stop|shutdown|rollback|restore|resume)|qmigrate|ha\w+)$/
 
 /**
  * Classifies a VM restart that the guest agent did not explain. `device` is the VM's active watchdog, and `tasks` are
  * the Proxmox tasks around the restart.
  */
 export function classifyUnexplainedRestart(
-  { record, signs }: GuestMonitorState,
+  { record, observations }: GuestMonitorState,
   device: WatchdogDevice | undefined,
   tasks: readonly Task[],
-  now: At,
-): TrackUpdate {
-  const { restart, loggedResetAt, sample } = signs
-  const next = { record, signs: { ...signs, restart: undefined } }
+  now: Instant,
+): GuestMonitorUpdate {
+  const { restart, loggedResetAt, sample } = observations
+  const next = { record, observations: { ...observations, restart: undefined } }
   if (restart === undefined || sample === undefined || device?.action !== 'reset') return next
   // If qmeventd logged the reset, it would also have logged a watchdog expiry.
   if (loggedResetAt !== undefined && elapsedMs(loggedResetAt, restart.from) < RESET_EVIDENCE_WAIT_MS) return next
-  if (tasks.some((task) => isTaskForGuest(task, sample.vmid) && RESTARTING_TASK.test(task.type))) return next
+  if (tasks.some((task) => isTaskForGuest(task, sample.vmid) && RESTART_TASK_PATTERN.test(task.type))) return next
   return recordExpiry(next, 'balloon', now)
 }
 
@@ -134,36 +150,38 @@ export function classifyUnexplainedRestart(
  * Records that a VM's watchdog expired. If another source has already reported an expiry that this source has not, the
  * two reports are counted as one expiry.
  */
-function recordExpiry(track: GuestMonitorState, witness: ResetSource, now: At): TrackUpdate {
-  return isReportPendingFrom(track, witness) ? markExpiryReportedBy(track, witness) : countExpiry(track, witness, now)
+function recordExpiry(monitor: GuestMonitorState, source: ResetSource, now: Instant): GuestMonitorUpdate {
+  return isAwaitingSourceReport(monitor, source)
+    ? markExpiryReported(monitor, source)
+    : countExpiry(monitor, source, now)
 }
 
-function isReportPendingFrom({ record }: GuestMonitorState, witness: ResetSource): boolean {
-  return record.last?.seenBy.includes(witness) === false
+function isAwaitingSourceReport({ record }: GuestMonitorState, source: ResetSource): boolean {
+  return record.last?.seenBy.includes(source) === false
 }
 
-function hasEvidenceWaitElapsed({ record }: GuestMonitorState, now: At): boolean {
+function hasEvidenceWaitElapsed({ record }: GuestMonitorState, now: Instant): boolean {
   return record.last !== undefined && elapsedMs(record.last.at, now) >= RESET_EVIDENCE_WAIT_MS
 }
 
-function markExpiryReportedBy({ record, signs }: GuestMonitorState, witness: ResetSource): GuestMonitorState {
+function markExpiryReported({ record, observations }: GuestMonitorState, source: ResetSource): GuestMonitorState {
   const { last } = record
-  if (last === undefined || last.seenBy.includes(witness)) return { record, signs }
-  return { record: { ...record, last: { ...last, seenBy: [...last.seenBy, witness] } }, signs }
+  if (last === undefined || last.seenBy.includes(source)) return { record, observations }
+  return { record: { ...record, last: { ...last, seenBy: [...last.seenBy, source] } }, observations }
 }
 
-function unloggedExpiryCount({ record: { last } }: GuestMonitorState, now: At): number {
+function unloggedExpiryCount({ record: { last } }: GuestMonitorState, now: Instant): number {
   return last !== undefined && elapsedMs(last.at, now) < JOURNAL_LAG_MS ? last.unlogged : 0
 }
 
-function countExpiry(track: GuestMonitorState, witness: ResetSource, now: At): TrackUpdate {
-  const { record, signs } = track
-  const cause = witness === 'balloon' ? 'probable' : 'watchdog'
-  const last = { at: now, seenBy: [witness], unlogged: witness === 'journal' ? 0 : unloggedExpiryCount(track, now) + 1 }
+function countExpiry(monitor: GuestMonitorState, source: ResetSource, now: Instant): GuestMonitorUpdate {
+  const { record, observations } = monitor
+  const cause = source === 'balloon' ? 'probable' : 'watchdog'
+  const last = { at: now, seenBy: [source], unlogged: source === 'journal' ? 0 : unloggedExpiryCount(monitor, now) + 1 }
   return {
     record: { ...record, last, counts: { ...record.counts, [cause]: record.counts[cause] + 1 } },
-    signs,
-    witness,
+    observations,
+    resetSource: source,
   }
 }
 
@@ -184,18 +202,18 @@ const EVIDENCE_DESCRIPTIONS: Readonly<Record<ResetSource, string>> = {
 }
 
 /** Builds the event for a watchdog expiry. `name` has the form `web1 (100) on pve1`. */
-export function expiryEvent(
+export function buildExpiryEvent(
   name: string,
   action: WatchdogAction,
-  witness: ResetSource,
-  track: GuestMonitorState,
+  source: ResetSource,
+  monitor: GuestMonitorState,
 ): GuestEvent {
-  const { watchdog, probable } = track.record.counts
-  const total = `Its watchdog has expired ${count(watchdog + probable, 'time')} so far`
-  const rest = `${EVIDENCE_DESCRIPTIONS[witness]}. ${total}${probable === 0 ? '' : ` (${probable} probable)`}.`
-  if (witness === 'balloon') {
-    return { code: 'guest-reset-probable', sentence: `${name} was probably reset by its watchdog: ${rest}` }
+  const { watchdog, probable } = monitor.record.counts
+  const total = `Its watchdog has expired ${formatCount(watchdog + probable, 'time')} so far`
+  const details = `${EVIDENCE_DESCRIPTIONS[source]}. ${total}${probable === 0 ? '' : ` (${probable} probable)`}.`
+  if (source === 'balloon') {
+    return { code: 'guest-reset-probable', sentence: `${name} was probably reset by its watchdog: ${details}` }
   }
-  const outcome = ACTION_DESCRIPTIONS[witness === 'status' ? 'pause' : action]
-  return { code: 'guest-watchdog-expired', sentence: `${name} ${outcome}: ${rest}` }
+  const outcome = ACTION_DESCRIPTIONS[source === 'status' ? 'pause' : action]
+  return { code: 'guest-watchdog-expired', sentence: `${name} ${outcome}: ${details}` }
 }

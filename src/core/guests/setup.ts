@@ -3,7 +3,7 @@ import { GUEST_SYSTEMS, type GuestSystem } from '../state/features/guests.ts'
 /** Identifies the guest OS from the `id` that the agent reports, which on Linux is `ID` from os-release(5). */
 export function guestSystemFromOsId(id: string): GuestSystem | undefined {
   if (/^(?:almalinux|rocky|rhel|centos|fedora)$/.test(id)) return 'alma'
-  return id === 'mswindows' ? 'windows' : GUEST_SYSTEMS.find((each) => each === id)
+  return id === 'mswindows' ? 'windows' : GUEST_SYSTEMS.find((system) => system === id)
 }
 
 /**

@@ -11,7 +11,7 @@ export type CivilTime = {
 /** The calendar of a time zone. The caller provides it, because the core has no time zone data. */
 export interface Calendar {
   /** Converts a timestamp to local time. `weekday` is 0 for Sunday. */
-  civil(wallMs: number): CivilTime & { readonly weekday: number }
+  toLocalTime(wallMs: number): CivilTime & { readonly weekday: number }
   /**
    * Converts local time to a timestamp. Out-of-range days and skipped hours carry over, so day 0 is in the previous
    * month.
@@ -23,7 +23,7 @@ const DAY_MS = 86_400_000
 
 /** The UTC calendar, which needs no time zone data. */
 export const UTC: Calendar = {
-  civil(wallMs) {
+  toLocalTime(wallMs) {
     const days = Math.floor(wallMs / DAY_MS)
     const second = Math.floor((wallMs - days * DAY_MS) / 1000)
     return {
@@ -45,8 +45,8 @@ export const UTC: Calendar = {
 function epochDaysBeforeMonth(year: number, month: number): number {
   const years = month > 2 ? year : year - 1
   const months = (month + 9) % 12
-  const leaps = Math.floor(years / 4) - Math.floor(years / 100) + Math.floor(years / 400)
-  return years * 365 + leaps + Math.floor((months * 153 + 2) / 5) - 719_468
+  const leapDays = Math.floor(years / 4) - Math.floor(years / 100) + Math.floor(years / 400)
+  return years * 365 + leapDays + Math.floor((months * 153 + 2) / 5) - 719_468
 }
 
 function dateFromEpochDays(days: number): Pick<CivilTime, 'year' | 'month' | 'day'> {

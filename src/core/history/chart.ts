@@ -1,4 +1,4 @@
-import type { Sample } from './lines.ts'
+import type { Sample } from './series.ts'
 
 /** Returns one value for each column of a chart, or undefined for columns without data. */
 export function chartColumnValues(
@@ -11,38 +11,38 @@ export function chartColumnValues(
   return Array.from({ length: width }, (_, index) => {
     const beginS = fromS + index * columnS
     // A sample applies to its whole time step, so a low-resolution sample fills several columns.
-    const inside = samples.filter(({ timeS }) => timeS < beginS + columnS && timeS + stepS > beginS)
-    const values = inside.flatMap(({ value }) => (value === undefined ? [] : [value]))
+    const columnSamples = samples.filter(({ timeS }) => timeS < beginS + columnS && timeS + stepS > beginS)
+    const values = columnSamples.flatMap(({ value }) => (value === undefined ? [] : [value]))
     return values.length === 0 ? undefined : values.reduce((sum, value) => sum + value, 0) / values.length
   })
 }
 
 /** Rounds the top of an axis up to 1, 2 or 5 times a power of ten. Byte rates are rounded within their binary unit. */
 export function niceAxisMaximum(max: number, unit: 'ratio' | 'bytes-per-second' | 'load'): number {
-  if (unit === 'ratio') return [0.01, 0.02, 0.05, 0.1, 0.2, 0.5, 1].find((top) => max <= top) ?? Math.ceil(max)
+  if (unit === 'ratio') return [0.01, 0.02, 0.05, 0.1, 0.2, 0.5, 1].find((axisMax) => max <= axisMax) ?? Math.ceil(max)
   if (!(max > 0)) return 1
   const base = unit === 'load' ? 1 : 1024 ** Math.max(0, Math.floor(Math.log(max) / Math.log(1024)))
-  const ten = 10 ** Math.floor(Math.log10(max / base))
-  return ([1, 2, 5, 10].find((step) => max <= step * ten * base) ?? 10) * ten * base
+  const magnitude = 10 ** Math.floor(Math.log10(max / base))
+  return ([1, 2, 5, 10].find((step) => max <= step * magnitude * base) ?? 10) * magnitude * base
 }
 
 /**
  * Renders a chart as rows of text, from top to bottom. `levels` lists the characters for a cell, from empty to full.
  * Values near zero still get a mark, so that they differ from missing data.
  */
-export function chartRows(
+export function renderChartRows(
   columns: readonly (number | undefined)[],
-  top: number,
+  axisMax: number,
   height: number,
   levels: readonly string[],
 ): readonly string[] {
   const steps = levels.length - 1
-  const filled = columns.map((value) => {
+  const barHeights = columns.map((value) => {
     if (value === undefined) return 0
-    return Math.max(1, Math.min(height * steps, Math.round((value / top) * height * steps)))
+    return Math.max(1, Math.min(height * steps, Math.round((value / axisMax) * height * steps)))
   })
   return Array.from({ length: height }, (_, row) => {
-    const below = (height - 1 - row) * steps
-    return filled.map((amount) => levels[Math.max(0, Math.min(steps, amount - below))] ?? ' ').join('')
+    const stepsBelow = (height - 1 - row) * steps
+    return barHeights.map((barHeight) => levels[Math.max(0, Math.min(steps, barHeight - stepsBelow))] ?? ' ').join('')
   })
 }

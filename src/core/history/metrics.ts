@@ -20,11 +20,11 @@ export type SeriesDefinition = {
 }
 
 const fieldReader = (key: string) => (values: RrdPoint['values']) => values[key]
-const ratioSeries = (name: string, part: string, whole: string): SeriesDefinition => ({
+const ratioSeries = (name: string, usedKey: string, totalKey: string): SeriesDefinition => ({
   name,
   unit: 'ratio',
-  value: fieldReader(part),
-  of: fieldReader(whole),
+  value: fieldReader(usedKey),
+  of: fieldReader(totalKey),
 })
 /** Builds a series whose mean is weighted by the number of CPU cores. */
 const coreWeightedSeries = (name: string, unit: HistoryUnit, key: string): SeriesDefinition => ({
@@ -62,7 +62,7 @@ const SERIES_DEFINITIONS: Readonly<
 }
 
 /** Returns the series that make up a metric for a subject, or undefined if Proxmox does not record that metric. */
-export function seriesDefinitionsFor(
+export function getSeriesDefinitions(
   subject: HistorySubjectKind,
   metric: HistoryMetric,
 ): readonly SeriesDefinition[] | undefined {

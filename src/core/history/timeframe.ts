@@ -21,7 +21,7 @@ const TIMEFRAME_TOLERANCE_S = 60
  * Returns the timeframe with the finest resolution that goes back to `fromS`. If none goes back that far, returns the
  * longest timeframe with `reaches` set to false.
  */
-export function timeframeFor(
+export function selectTimeframe(
   fromS: number,
   nowS: number,
 ): { readonly timeframe: Timeframe; readonly reaches: boolean } {

@@ -1,13 +1,13 @@
 import { describe, expect, it } from 'vitest'
 import { UTC } from './calendar.ts'
-import { chartColumnValues, chartRows, niceAxisMaximum } from './chart.ts'
-import { parseTimeWindow, type WindowOptions } from './window.ts'
+import { chartColumnValues, niceAxisMaximum, renderChartRows } from './chart.ts'
+import { type HistoryWindowOptions, parseTimeWindow } from './window.ts'
 
 /** This is a Saturday. */
 const NOON = Date.UTC(2025, 2, 1, 12)
 const iso = (ms: number) => new Date(ms).toISOString().slice(0, 16)
 
-function window(asked: WindowOptions): string {
+function window(asked: HistoryWindowOptions): string {
   const answer = parseTimeWindow(asked, NOON, UTC)
   if (!answer.ok) return answer.sentence
   const { fromMs, toMs, atMs } = answer.window
@@ -55,7 +55,7 @@ describe('a chart', () => {
   })
 
   it('a chart marks values near zero and never overflows', () => {
-    expect(chartRows([0, undefined, 0.5, 1, 9], 1, 2, [' ', '.', '#'])).toEqual(['   ##', '. ###'])
+    expect(renderChartRows([0, undefined, 0.5, 1, 9], 1, 2, [' ', '.', '#'])).toEqual(['   ##', '. ###'])
   })
 
   it.each([

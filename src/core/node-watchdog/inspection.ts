@@ -49,24 +49,24 @@ export function parseInspection(text: string): NodeWatchdogFacts | undefined {
     const [key = '', ...words] = line.split(' ')
     return { key, words }
   })
-  const of = (key: string) => entries.filter((each) => each.key === key).map(({ words }) => words)
-  const one = (key: string) => of(key)[0]?.join(' ')
+  const allValues = (key: string) => entries.filter((entry) => entry.key === key).map(({ words }) => words)
+  const firstValue = (key: string) => allValues(key)[0]?.join(' ')
   return {
-    root: one('uid') === '0',
-    marker: one('marker') === 'yes',
-    deviceNode: one('node') === 'yes',
-    holders: of('holder').flatMap(([device = '', pid = '', ...command]) =>
+    root: firstValue('uid') === '0',
+    marker: firstValue('marker') === 'yes',
+    deviceNode: firstValue('node') === 'yes',
+    holders: allValues('holder').flatMap(([device = '', pid = '', ...command]) =>
       /^\d+$/.test(pid) ? [{ device, pid: Number(pid), command: command.join(' ') }] : [],
     ),
-    devices: parseWatchdogDevices(of('device')),
-    modules: parseWatchdogModules(of('module'), of('parameter')),
+    devices: parseWatchdogDevices(allValues('device')),
+    modules: parseWatchdogModules(allValues('module'), allValues('parameter')),
     units: Object.fromEntries(
-      of('unit').flatMap(([name = '', enabled = '', active = '', pid = '0']) =>
+      allValues('unit').flatMap(([name = '', enabled = '', active = '', pid = '0']) =>
         isWatchdogUnit(name) ? [[name, { enabled, active, pid: Number(pid) || 0 }]] : [],
       ),
     ),
-    ...optionalField('configuredModule', one('configured')),
-    ...optionalField('haManagerVersion', one('manager')),
+    ...optionalField('configuredModule', firstValue('configured')),
+    ...optionalField('haManagerVersion', firstValue('manager')),
   }
 }
 
@@ -75,7 +75,7 @@ function parseWatchdogDevices(entries: readonly (readonly string[])[]): NodeWatc
   return names.map((name) => {
     const value = (field: string) =>
       entries
-        .find(([device, each]) => device === name && each === field)
+        .find(([device, key]) => device === name && key === field)
         ?.slice(2)
         .join(' ')
     const timeout = Number(value('timeout') ?? Number.NaN)
@@ -97,7 +97,7 @@ function parseWatchdogModules(
   return modules.map(([name = '']) => ({
     name,
     parameters: Object.fromEntries(
-      parameters.filter(([of]) => of === name).map(([, key = '', ...value]) => [key, value.join(' ')]),
+      parameters.filter(([moduleName]) => moduleName === name).map(([, key = '', ...value]) => [key, value.join(' ')]),
     ),
   }))
 }

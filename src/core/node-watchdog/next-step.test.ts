@@ -1,10 +1,10 @@
 import fc from 'fast-check'
 import { describe, expect, it } from 'vitest'
 import type { DisarmRow } from '../state/features/disarm.ts'
-import { later } from '../time.ts'
-import { nextStep, rearmIfExpired } from './next-step.ts'
-import { checkDisarm } from './refuse.ts'
-import { adoptDisarmRow } from './restart.ts'
+import { addMs } from '../time.ts'
+import { nextNodeWatchdogStep, rearmIfExpired } from './next-step.ts'
+import { checkDisarm } from './preconditions.ts'
+import { adjustDisarmAfterReboot } from './restart.ts'
 import {
   disarmObservationFixture,
   disarmRowFixture,
@@ -15,14 +15,14 @@ import {
 import type { DisarmObservation, DisarmStep } from './types.ts'
 
 const looked = (facts = nodeFactsFixture(), agoMs = 1_000) => ({
-  inside: { ok: true as const, at: later(NOW, -agoMs), facts },
+  inside: { ok: true as const, at: addMs(NOW, -agoMs), facts },
 })
 const released = { armed: 'disarmed', holding: [] } as const
-const PVE2 = { id: 'disarm/pve2', reason: 'work on pve2', needs: true, undoes: true }
+const PVE2 = { id: 'disarm/pve2', reason: 'work on pve2', needs: true, mustUndo: true }
 const closed = { holders: [], units: maskedMuxUnit(0), devices: [], modules: [], deviceNode: false }
 const softdogLeft = { holders: [], units: maskedMuxUnit(0), devices: [{ name: 'watchdog0', state: 'inactive' }] }
 const good = (more: Partial<DisarmRow> = {}) => disarmRowFixture({ permanent: true, ...more })
-const after = (ms: number) => ({ now: later(NOW, ms) })
+const after = (ms: number) => ({ now: addMs(NOW, ms) })
 
 const TABLE: readonly [string, DisarmRow, DisarmObservation, DisarmStep['do'] | string][] = [
   ['HA is asked to let go', disarmRowFixture(), disarmObservationFixture(), 'disarm-ha'],
@@ -251,7 +251,7 @@ const shown = (step: DisarmStep) =>
 
 describe('the next step', () => {
   it.each(TABLE)('%s', (_, given, seen, expected) => {
-    const step = shown(nextStep(given, seen))
+    const step = shown(nextNodeWatchdogStep(given, seen))
     expect(expected.includes(' ') ? step : step.split(' ')[0]).toBe(expected)
   })
 
@@ -264,7 +264,7 @@ describe('the next step', () => {
   })
 })
 
-const at = fc.integer({ min: -100_000, max: 4_000_000 }).map((ms) => later(NOW, ms))
+const at = fc.integer({ min: -100_000, max: 4_000_000 }).map((ms) => addMs(NOW, ms))
 const facts = fc.record({
   root: fc.boolean(),
   marker: fc.boolean(),
@@ -364,7 +364,7 @@ describe('for any observation', () => {
     let stops = 0
     fc.assert(
       fc.property(nearly, ([given, seen]) => {
-        const step = nextStep(given, seen)
+        const step = nextNodeWatchdogStep(given, seen)
         if (step.do !== 'act' || step.act !== 'stop-mux') return
         stops += 1
         const { inside: view, now } = seen
@@ -392,7 +392,7 @@ describe('for any observation', () => {
   it('HA is disarmed only with quorum, while it is idle, and for a request that says how long', () => {
     fc.assert(
       fc.property(anyRow, anyObservation, (given, seen) => {
-        if (nextStep(given, seen).do !== 'disarm-ha') return
+        if (nextNodeWatchdogStep(given, seen).do !== 'disarm-ha') return
         expect(seen.trusted).toBe(true)
         expect(seen.busy).toBeUndefined()
         expect(given.permanent || given.rearmAt !== undefined).toBe(true)
@@ -405,11 +405,11 @@ describe('for any observation', () => {
     fc.assert(
       fc.property(anyRow, anyObservation, (given, seen) => {
         if (given.permanent || given.muxModified) return
-        expect(nextStep(given, seen).do).not.toBe('act')
-        const late = { ...seen, now: later(NOW, 7_200_000) }
+        expect(nextNodeWatchdogStep(given, seen).do).not.toBe('act')
+        const late = { ...seen, now: addMs(NOW, 7_200_000) }
         const due = rearmIfExpired(given, late)
         expect(due.goal).toBe('armed')
-        expect(['arm-ha', 'wait', 'forget']).toContain(nextStep(due, late).do)
+        expect(['arm-ha', 'wait', 'forget']).toContain(nextNodeWatchdogStep(due, late).do)
       }),
       RUNS,
     )
@@ -419,7 +419,7 @@ describe('for any observation', () => {
     fc.assert(
       fc.property(anyRow, anyObservation, (given, seen) => {
         if (given.goal !== 'armed') return
-        const step = nextStep(given, seen)
+        const step = nextNodeWatchdogStep(given, seen)
         expect(['arm-ha', 'wait', 'look', 'forget', 'act']).toContain(step.do)
         if (step.do === 'act') expect(['unmask-mux', 'start-mux']).toContain(step.act)
         if (step.do !== 'forget') return
@@ -435,14 +435,16 @@ describe('for any observation', () => {
 describe('a disarm request from an earlier boot', () => {
   const boot = (wallMs: number) => ({ wallMs, bootId: 'next', monoMs: 5 })
   it('a disarm request keeps its wall-clock deadline across a reboot', () => {
-    const kept = adoptDisarmRow(disarmRowFixture(), boot(NOW.wallMs + 3_600_000))
+    const kept = adjustDisarmAfterReboot(disarmRowFixture(), boot(NOW.wallMs + 3_600_000))
     expect(kept.rearmAt).toEqual({ wallMs: NOW.wallMs + 7_200_000, bootId: 'next', monoMs: 3_600_005 })
     expect(rearmIfExpired(kept, { now: kept.rearmAt! }).goal).toBe('armed')
   })
   it('after a reboot, a disarm request ends at once if it is overdue, and within its duration if the clock starts in 1970', () => {
     expect(
-      rearmIfExpired(adoptDisarmRow(disarmRowFixture(), boot(NOW.wallMs + 1e9)), { now: boot(NOW.wallMs + 1e9) }).goal,
+      rearmIfExpired(adjustDisarmAfterReboot(disarmRowFixture(), boot(NOW.wallMs + 1e9)), {
+        now: boot(NOW.wallMs + 1e9),
+      }).goal,
     ).toBe('armed')
-    expect(adoptDisarmRow(disarmRowFixture(), boot(0)).rearmAt?.monoMs).toBe(7_200_005)
+    expect(adjustDisarmAfterReboot(disarmRowFixture(), boot(0)).rearmAt?.monoMs).toBe(7_200_005)
   })
 })

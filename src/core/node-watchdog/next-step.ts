@@ -1,7 +1,7 @@
 import { decideSettingRelease } from '../actions/shared-settings.ts'
-import { list } from '../phrase.ts'
+import { formatList } from '../format.ts'
 import type { DisarmRow } from '../state/features/disarm.ts'
-import { elapsedMs, reached } from '../time.ts'
+import { elapsedMs, isReached } from '../time.ts'
 import {
   isWatchdogMuxMasked,
   isWatchdogMuxRunning,
@@ -9,7 +9,7 @@ import {
   muxActionStep,
   stepPermanentDisarm,
 } from './permanent-disarm.ts'
-import { checkDisarm, isDisarmedByPerson, needsHaDisarm } from './refuse.ts'
+import { checkDisarm, isDisarmedManually, needsHaDisarm } from './preconditions.ts'
 import type { DisarmObservation, DisarmStep } from './types.ts'
 
 /** The time that HA gets to release the node watchdogs. If it takes longer, the disarm is rolled back. */
@@ -19,9 +19,9 @@ export const REQUEST_RETRY_MS = 30_000
 
 /** Changes the goal of a disarm request to `armed` once its deadline has passed, regardless of its progress. */
 export function rearmIfExpired(row: DisarmRow, observation: Pick<DisarmObservation, 'now'>): DisarmRow {
-  if (row.goal === 'armed' || row.rearmAt === undefined || !reached(row.rearmAt, observation.now)) return row
-  const isLate = row.settledAt === undefined && !row.permanent
-  const sentence = isLate
+  if (row.goal === 'armed' || row.rearmAt === undefined || !isReached(row.rearmAt, observation.now)) return row
+  const expiredBeforeRelease = row.settledAt === undefined && !row.permanent
+  const sentence = expiredBeforeRelease
     ? `Do not start work on ${row.node}: the disarm period expired before HA had released every watchdog. The node’s watchdog is being re-armed.`
     : 'The disarm period has expired, so the node’s watchdog is being re-armed.'
   return withGoalArmed(row, observation, sentence)
@@ -36,31 +36,34 @@ export function withGoalArmed(row: DisarmRow, { now }: Pick<DisarmObservation, '
  * Returns the next step for arming or disarming a node's watchdog. It is deterministic and relies only on observed
  * state.
  */
-export function nextStep(row: DisarmRow, observation: DisarmObservation): DisarmStep {
+export function nextNodeWatchdogStep(row: DisarmRow, observation: DisarmObservation): DisarmStep {
   return row.goal === 'armed' ? nextArmingStep(row, observation) : nextDisarmingStep(row, observation)
 }
 
 function nextDisarmingStep(row: DisarmRow, observation: DisarmObservation): DisarmStep {
   const { node } = row
   if (row.settledAt !== undefined && !row.permanent) return { do: 'wait', sentence: row.note }
-  const isPersons = !row.mustRearmHa && isDisarmedByPerson(observation)
+  const isManuallyDisarmed = !row.mustRearmHa && isDisarmedManually(observation)
   if (!row.mustRearmHa && !row.muxModified) {
-    const no = checkDisarm(row, observation)
-    if (no !== undefined) return { do: 'turn-back', ...no }
+    const refusal = checkDisarm(row, observation)
+    if (refusal !== undefined) return { do: 'turn-back', ...refusal }
     const isHeld = observation.armed === 'disarmed' || observation.holding.length > 0
-    if (!isPersons && (needsHaDisarm(observation) || (!row.permanent && isHeld))) return { do: 'disarm-ha' }
+    if (!isManuallyDisarmed && (needsHaDisarm(observation) || (!row.permanent && isHeld))) return { do: 'disarm-ha' }
   }
-  const waiting = row.mustRearmHa || isPersons ? awaitRelease(row, observation) : undefined
-  if (waiting !== undefined) return waiting
+  const waitStep = row.mustRearmHa || isManuallyDisarmed ? awaitRelease(row, observation) : undefined
+  if (waitStep !== undefined) return waitStep
   if (row.permanent) return stepPermanentDisarm(row, observation)
-  const until = 'Until HA is re-armed, nodes will not fence themselves, and HA will not start or move guests.'
-  const mode = observation.owners.find(({ undoes }) => undoes)?.mode
-  const before = isPersons
+  const warning = 'Until HA is re-armed, nodes will not fence themselves, and HA will not start or move guests.'
+  const mode = observation.owners.find(({ mustUndo }) => mustUndo)?.mode
+  const alreadyDisarmedNote = isManuallyDisarmed
     ? ' HA had already been disarmed manually, so it will not be re-armed automatically.'
     : mode === undefined
       ? ''
       : ` HA was already disarmed and will stay in mode ${mode}.`
-  return { do: 'settle', sentence: `HA in cluster ${row.cluster} is disarmed for work on ${node}. ${until}${before}` }
+  return {
+    do: 'settle',
+    sentence: `HA in cluster ${row.cluster} is disarmed for work on ${node}. ${warning}${alreadyDisarmedNote}`,
+  }
 }
 
 /** Returns the step to take while HA has not released the watchdogs, or undefined once it has. */
@@ -71,8 +74,8 @@ function awaitRelease(row: DisarmRow, observation: DisarmObservation): DisarmSte
     const sentence = `HA in cluster ${row.cluster} did not release the watchdogs in time and is being armed again. ${describeHaState(observation)}`
     return { do: 'turn-back', code: 'not-released', sentence }
   }
-  const lost = observation.trusted && (observation.armed === 'armed' || observation.armed === 'standby')
-  if (lost && observation.busy === undefined && mayRepeatRequest(row, observation)) return { do: 'disarm-ha' }
+  const isRequestLost = observation.trusted && (observation.armed === 'armed' || observation.armed === 'standby')
+  if (isRequestLost && observation.busy === undefined && mayRepeatRequest(row, observation)) return { do: 'disarm-ha' }
   return { do: 'wait', sentence: describeHaState(observation) }
 }
 
@@ -83,7 +86,7 @@ export function mayRepeatRequest({ askedAt }: DisarmRow, { now }: DisarmObservat
 function describeHaState({ trusted, armed, holding, busy }: DisarmObservation): string {
   if (!trusted) return 'The HA status is unknown: no node with quorum has reported it recently.'
   if (armed !== 'disarmed') return `HA is ${armed}.${busy === undefined ? '' : ` ${busy}`}`
-  return `HA is disarmed, but ${list(holding)} still ${holding.length === 1 ? 'holds its watchdog' : 'hold their watchdogs'}.`
+  return `HA is disarmed, but ${formatList(holding)} still ${holding.length === 1 ? 'holds its watchdog' : 'hold their watchdogs'}.`
 }
 
 /** Restores the node's watchdog first, because HA needs it, and then arms HA. It retries indefinitely. */
@@ -119,10 +122,10 @@ function restoreHa(row: DisarmRow, observation: DisarmObservation): DisarmStep {
   }
   if (next.do === 'wait') return { do: 'wait', sentence: staysDisarmedMessage(cluster, next.reason) }
   if (mayRepeatRequest(row, observation)) return { do: 'arm-ha' }
-  const stands = observation.trusted
+  const stateText = observation.trusted
     ? `its state is ${observation.armed}`
     : 'no node with quorum has reported its state recently'
-  return { do: 'wait', sentence: `Waiting for HA in cluster ${cluster} to be armed; ${stands}.` }
+  return { do: 'wait', sentence: `Waiting for HA in cluster ${cluster} to be armed; ${stateText}.` }
 }
 
 export function staysDisarmedMessage(cluster: string, reason: string): string {

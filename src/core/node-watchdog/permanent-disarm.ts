@@ -1,7 +1,7 @@
 import type { DisarmRow } from '../state/features/disarm.ts'
 import { elapsedMs } from '../time.ts'
 import type { NodeWatchdogFacts } from './inspection.ts'
-import { checkDisarm, checkMuxCanStop, isDisarmedByPerson, needsHaDisarm } from './refuse.ts'
+import { checkDisarm, checkMuxCanStop, isDisarmedManually, needsHaDisarm } from './preconditions.ts'
 import type { DisarmObservation, DisarmStep, MuxAction } from './types.ts'
 
 /** The maximum age of a node inspection that an action may be based on. */
@@ -17,8 +17,8 @@ export function stepPermanentDisarm(row: DisarmRow, observation: DisarmObservati
   const { inside, now } = observation
   if (row.settledAt !== undefined) return { do: 'wait', sentence: row.note }
   if (elapsedMs(row.since, now) > STOP_MUX_TIMEOUT_MS) {
-    const why = inside?.ok === false ? inside.sentence : `It still has clients.`
-    const sentence = `watchdog-mux on ${row.node} could not be stopped in time: ${why} The changes are being rolled back.`
+    const reason = inside?.ok === false ? inside.sentence : `It still has clients.`
+    const sentence = `watchdog-mux on ${row.node} could not be stopped in time: ${reason} The changes are being rolled back.`
     return { do: 'turn-back', code: 'not-released', sentence }
   }
   if (inside === undefined || elapsedMs(inside.at, now) > MAX_INSPECTION_AGE_MS) return { do: 'look' }
@@ -29,14 +29,15 @@ export function stepPermanentDisarm(row: DisarmRow, observation: DisarmObservati
 
 function stopWatchdogMux(row: DisarmRow, observation: DisarmObservation, facts: NodeWatchdogFacts): DisarmStep {
   const { node } = row
-  const no = checkMuxCanStop(node, facts) ?? checkDisarm(row, observation)
+  const refusal = checkMuxCanStop(node, facts) ?? checkDisarm(row, observation)
   // If the reason for the refusal is temporary, wait for it to clear instead of abandoning the disarm request. Waiting
   // is safe, because watchdog-mux is still running.
-  if (no !== undefined) {
-    const isTemporary = no.code === 'not-trusted' || no.code === 'ha-transition' || no.code === 'node-away'
-    return isTemporary ? { do: 'wait', sentence: no.sentence } : { do: 'turn-back', ...no }
+  if (refusal !== undefined) {
+    const isTemporary =
+      refusal.code === 'not-trusted' || refusal.code === 'ha-transition' || refusal.code === 'node-away'
+    return isTemporary ? { do: 'wait', sentence: refusal.sentence } : { do: 'turn-back', ...refusal }
   }
-  if (!row.mustRearmHa && needsHaDisarm(observation) && !isDisarmedByPerson(observation)) return { do: 'disarm-ha' }
+  if (!row.mustRearmHa && needsHaDisarm(observation) && !isDisarmedManually(observation)) return { do: 'disarm-ha' }
   if (facts.marker)
     return { do: 'wait', sentence: `watchdog-mux on ${node} still has clients. Waiting for them to disconnect.` }
   if (!isWatchdogMuxMasked(facts))
@@ -52,16 +53,16 @@ function verifyDeviceClosed({ node }: DisarmRow, facts: NodeWatchdogFacts): Disa
     const sentence = `watchdog-mux on ${node} is stopped, but ${holder.command} (PID ${holder.pid}) holds ${holder.device}.`
     return { do: 'settle', sentence }
   }
-  const running = facts.devices.find(({ state }) => state === 'active')
-  if (running !== undefined) {
-    const sentence = `${running.name} on ${node} is running, but no process is feeding it. The node will reset when it times out.`
+  const activeDevice = facts.devices.find(({ state }) => state === 'active')
+  if (activeDevice !== undefined) {
+    const sentence = `${activeDevice.name} on ${node} is running, but no process is feeding it. The node will reset when it times out.`
     return { do: 'wait', sentence }
   }
   if (facts.modules.some(({ name }) => name === 'softdog')) {
     return muxActionStep('unload-softdog', `Unloading softdog on ${node} now that the watchdog device is closed.`)
   }
-  const kept = facts.deviceNode ? 'closed and inactive; its driver stays loaded' : 'closed and removed'
-  return { do: 'settle', sentence: `watchdog-mux on ${node} is stopped and masked, and the device is ${kept}.` }
+  const deviceState = facts.deviceNode ? 'closed and inactive; its driver stays loaded' : 'closed and removed'
+  return { do: 'settle', sentence: `watchdog-mux on ${node} is stopped and masked, and the device is ${deviceState}.` }
 }
 
 export function isWatchdogMuxRunning({ units, holders }: NodeWatchdogFacts): boolean {
@@ -72,6 +73,6 @@ export function isWatchdogMuxMasked({ units }: NodeWatchdogFacts): boolean {
   return /^masked/.test(units['watchdog-mux']?.enabled ?? '')
 }
 
-export function muxActionStep(what: MuxAction, sentence: string): DisarmStep {
-  return { do: 'act', act: what, sentence }
+export function muxActionStep(action: MuxAction, sentence: string): DisarmStep {
+  return { do: 'act', act: action, sentence }
 }

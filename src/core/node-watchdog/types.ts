@@ -1,11 +1,11 @@
 import type { SettingOwner } from '../actions/shared-settings.ts'
 import type { Failure, Result } from '../result.ts'
-import type { At } from '../time.ts'
+import type { Instant } from '../time.ts'
 import type { NodeWatchdogFacts } from './inspection.ts'
 
 /** The latest observations, from which the next step is decided. */
 export type DisarmObservation = {
-  readonly now: At
+  readonly now: Instant
   /** Whether a node with quorum has recently reported the status of the cluster. */
   readonly trusted: boolean
   /** The HA state. It is `unknown` before Proxmox VE 9.2, or if it could not be read. */
@@ -28,7 +28,7 @@ export type DisarmObservation = {
   readonly owners: readonly SettingOwner[]
 }
 
-export type NodeInspection = Result<{ at: At; facts: NodeWatchdogFacts }, Failure<{ at: At }>>
+export type NodeInspection = Result<{ at: Instant; facts: NodeWatchdogFacts }, Failure<{ at: Instant }>>
 
 /** The next step of a disarm request. Every step except `wait` and `look` is recorded in the state before it runs. */
 export type DisarmStep =

@@ -1,10 +1,10 @@
 import type { Draft } from '../state/draft.ts'
 import type { PowerOperation } from '../state/features/power.ts'
-import { operationsIn } from '../state/rows.ts'
+import { listOperations } from '../state/rows.ts'
 import type { State } from '../state/types.ts'
-import { reached } from '../time.ts'
-import { runChecksBeforePowerCut } from './checking.ts'
-import { stepOffPeriod } from './holding.ts'
+import { isReached } from '../time.ts'
+import { stepOffPeriod } from './off-period.ts'
+import { runChecksBeforePowerCut } from './prechecks.ts'
 import { startTurningOn, stepTurningOff } from './turning-off.ts'
 import { stepTurningOn } from './turning-on.ts'
 
@@ -13,7 +13,7 @@ import { stepTurningOn } from './turning-on.ts'
  * committed.
  */
 export function advanceOperations(draft: Draft, before: State['operations']): void {
-  for (const { id } of operationsIn(draft.state.operations)) {
+  for (const { id } of listOperations(draft.state.operations)) {
     const operation = draft.state.operations[id]
     if (operation === undefined || before[id] === undefined) continue
     advanceOperation(draft, turnOnIfOverdue(draft, operation) ?? operation)
@@ -38,8 +38,8 @@ function advanceOperation(draft: Draft, operation: PowerOperation): void {
 function turnOnIfOverdue(draft: Draft, operation: PowerOperation): PowerOperation | undefined {
   if (operation.mustBeOnBy === undefined || (operation.phase !== 'all-off' && operation.phase !== 'holding'))
     return undefined
-  if (!reached(operation.mustBeOnBy, draft.now)) {
-    draft.wakeBy(operation.mustBeOnBy)
+  if (!isReached(operation.mustBeOnBy, draft.now)) {
+    draft.scheduleWakeAt(operation.mustBeOnBy)
     return undefined
   }
   startTurningOn(draft, operation)

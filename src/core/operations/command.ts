@@ -1,8 +1,8 @@
-import { deviceOf } from '../power/outlets.ts'
+import { findDevicePolicy } from '../power/outlets.ts'
 import type { Draft } from '../state/draft.ts'
 import type { Command, CommandOp, OutletProgress, PowerOperation } from '../state/features/power.ts'
-import { metaOf } from '../state/initial.ts'
-import { later } from '../time.ts'
+import { getMeta } from '../state/initial.ts'
+import { addMs } from '../time.ts'
 
 /**
  * A command that cannot be sent within this time is dropped, because the observations that it was based on are out of
@@ -14,28 +14,28 @@ const DEFAULT_MAX_COMMAND_MS = 60_000
  * The device's auto-on timer runs this much longer than the off time, so that it never fires before the watchdog turns
  * the outlet on.
  */
-export const TIMER_SLACK_MS = 60_000
+export const AUTO_ON_TIMER_MARGIN_MS = 60_000
 
 export function autoOnTimerSeconds({ holdMs }: PowerOperation): number {
-  return Math.ceil((holdMs + TIMER_SLACK_MS) / 1000)
+  return Math.ceil((holdMs + AUTO_ON_TIMER_MARGIN_MS) / 1000)
 }
 
 /** Updates the progress of one outlet in a power operation. */
 export function updateOutletProgress(
   draft: Draft,
-  operation: string,
+  operationId: string,
   index: number,
-  part: Partial<OutletProgress>,
+  patch: Partial<OutletProgress>,
 ): void {
-  const before = draft.state.operations[operation]
-  if (before === undefined) return
-  const legs = before.outlets.map((leg, at) => (at === index ? { ...leg, ...part } : leg))
-  draft.put('operations', operation, { ...before, outlets: legs })
+  const current = draft.state.operations[operationId]
+  if (current === undefined) return
+  const legs = current.outlets.map((outlet, position) => (position === index ? { ...outlet, ...patch } : outlet))
+  draft.put('operations', operationId, { ...current, outlets: legs })
 }
 
-export function putOperation(draft: Draft, operation: string, part: Partial<PowerOperation>): void {
-  const before = draft.state.operations[operation]
-  if (before !== undefined) draft.put('operations', operation, { ...before, ...part })
+export function updateOperation(draft: Draft, operationId: string, patch: Partial<PowerOperation>): void {
+  const current = draft.state.operations[operationId]
+  if (current !== undefined) draft.put('operations', operationId, { ...current, ...patch })
 }
 
 /** Records a device command, which is sent after the commit. Each outlet has at most one command in flight. */
@@ -44,30 +44,30 @@ export function issueCommand(
   operation: PowerOperation,
   index: number,
   op: CommandOp,
-  more: Partial<Pick<Command, 'sendBefore' | 'armSeconds'>> = {},
+  overrides: Partial<Pick<Command, 'sendBefore' | 'armSeconds'>> = {},
 ): void {
-  const leg = draft.state.operations[operation.id]?.outlets[index]
-  if (leg === undefined || leg.command !== undefined) return
+  const outlet = draft.state.operations[operation.id]?.outlets[index]
+  if (outlet === undefined || outlet.command !== undefined) return
   const id = draft.newId('cmd')
   const command = {
     id,
     operation: operation.id,
     outletIndex: index,
-    ref: leg.ref,
+    ref: outlet.ref,
     op,
-    attempt: leg.attempts + 1,
-    epoch: metaOf(draft.state).epoch,
-    sendBefore: later(draft.now, COMMAND_SEND_DEADLINE_MS),
-    ...more,
+    attempt: outlet.attempts + 1,
+    epoch: getMeta(draft.state).epoch,
+    sendBefore: addMs(draft.now, COMMAND_SEND_DEADLINE_MS),
+    ...overrides,
   }
   draft.put('commands', id, command)
-  updateOutletProgress(draft, operation.id, index, { command: id, attempts: leg.attempts + 1, nextAt: undefined })
-  draft.effect({ kind: 'command', command })
+  updateOutletProgress(draft, operation.id, index, { command: id, attempts: outlet.attempts + 1, nextAt: undefined })
+  draft.addEffect({ kind: 'command', command })
 }
 
 /** Returns the longest time that one switching command can take on the outlet's device, in milliseconds. */
-export function slowestCommandMsOf(draft: Draft, leg: OutletProgress): number {
-  return deviceOf(draft.state, leg.ref.device)?.slowestCommandMs ?? DEFAULT_MAX_COMMAND_MS
+export function getSlowestCommandMs(draft: Draft, outlet: OutletProgress): number {
+  return findDevicePolicy(draft.state, outlet.ref.device)?.slowestCommandMs ?? DEFAULT_MAX_COMMAND_MS
 }
 
 /** Returns an exponential backoff that starts at 1 s and is capped at `maxMs`. */

@@ -1,11 +1,11 @@
 import { describeEvidence } from '../evidence/observe.ts'
-import { hostOf } from '../power/arbiter.ts'
+import { findHostPolicy } from '../power/arbiter.ts'
 import type { Draft } from '../state/draft.ts'
 import type { Evidence } from '../state/features/evidence.ts'
 import { OFF_SEND_DEADLINE_MS, type PowerOperation } from '../state/features/power.ts'
 import type { HostPolicy } from '../state/policy.ts'
-import { type At, elapsedMs, later, reached } from '../time.ts'
-import { autoOnTimerSeconds, issueCommand, putOperation } from './command.ts'
+import { addMs, elapsedMs, type Instant, isReached } from '../time.ts'
+import { autoOnTimerSeconds, issueCommand, updateOperation } from './command.ts'
 
 /** The interval between probes of a host while the command to cut its power is in flight. */
 const PROBE_INTERVAL_MS = 2_000
@@ -25,38 +25,38 @@ function offSendDeadlineMs({ state }: Draft): number {
  * probe.
  */
 export function ensureFreshFinalProbe(draft: Draft, operation: PowerOperation): boolean {
-  const look = operation.finalProbe
-  if (look === undefined) return true
-  const { answeredAt } = look
-  if (answeredAt === undefined) return waitForFinalProbe(draft, operation, look.askedAt)
-  const wallMs = draft.now.wallMs - answeredAt.wallMs
-  const isFresh = elapsedMs(answeredAt, draft.now) < offSendDeadlineMs(draft) && wallMs < offSendDeadlineMs(draft)
-  if (isFresh && look.spent !== true && answeredAt.bootId === draft.now.bootId) return true
+  const probe = operation.finalProbe
+  if (probe === undefined) return true
+  const { answeredAt } = probe
+  if (answeredAt === undefined) return waitForFinalProbe(draft, operation, probe.askedAt)
+  const wallAgeMs = draft.now.wallMs - answeredAt.wallMs
+  const isFresh = elapsedMs(answeredAt, draft.now) < offSendDeadlineMs(draft) && wallAgeMs < offSendDeadlineMs(draft)
+  if (isFresh && probe.spent !== true && answeredAt.bootId === draft.now.bootId) return true
   repeatFinalProbe(draft, operation)
   return false
 }
 
 /** Waits for the result of the final probe, and repeats the probe if none arrives. */
-function waitForFinalProbe(draft: Draft, operation: PowerOperation, askedAt: At): false {
-  const again = later(askedAt, 2 * draft.state.policy.intervalMs)
-  if (reached(again, draft.now)) repeatFinalProbe(draft, operation)
-  else draft.wakeBy(again)
+function waitForFinalProbe(draft: Draft, operation: PowerOperation, askedAt: Instant): false {
+  const retryAt = addMs(askedAt, 2 * draft.state.policy.intervalMs)
+  if (isReached(retryAt, draft.now)) repeatFinalProbe(draft, operation)
+  else draft.scheduleWakeAt(retryAt)
   return false
 }
 
 function repeatFinalProbe(draft: Draft, operation: PowerOperation): void {
-  putOperation(draft, operation.id, { finalProbe: { askedAt: draft.now } })
-  draft.effect({ kind: 'probe', hosts: [operation.target] })
+  updateOperation(draft, operation.id, { finalProbe: { askedAt: draft.now } })
+  draft.addEffect({ kind: 'probe', hosts: [operation.target] })
 }
 
 /**
  * Issues an OFF that expires shortly after the final probe or, if there is no such probe, shortly after this decision.
  */
 export function issueOffCommand(draft: Draft, operation: PowerOperation, index: number): void {
-  const from = operation.finalProbe?.answeredAt ?? draft.now
+  const baseTime = operation.finalProbe?.answeredAt ?? draft.now
   const hasTimer = operation.kind === 'cycle' && operation.outlets[index]?.deviceTimerAt !== undefined
   const timer = hasTimer ? { armSeconds: autoOnTimerSeconds(operation) } : {}
-  issueCommand(draft, operation, index, 'off', { sendBefore: later(from, offSendDeadlineMs(draft)), ...timer })
+  issueCommand(draft, operation, index, 'off', { sendBefore: addMs(baseTime, offSendDeadlineMs(draft)), ...timer })
 }
 
 /**
@@ -68,62 +68,71 @@ const isCancelledByReply = ({ finalProbe, verifiesMapping }: PowerOperation): bo
 
 /** Keeps probing the host while an OFF is in flight, which can take a minute. A reply cancels the operation. */
 export function keepProbingDuringOff(draft: Draft, operation: PowerOperation): void {
-  const look = operation.finalProbe
-  if (look === undefined || !isCancelledByReply(operation)) return
+  const probe = operation.finalProbe
+  if (probe === undefined || !isCancelledByReply(operation)) return
   if (!operation.outlets.some(({ offCommittedAt }) => offCommittedAt !== undefined)) return
-  if (look.answeredAt === undefined) return void waitForFinalProbe(draft, operation, look.askedAt)
-  const again = later(look.answeredAt, PROBE_INTERVAL_MS)
-  if (reached(again, draft.now)) repeatFinalProbe(draft, operation)
-  else draft.wakeBy(again)
+  if (probe.answeredAt === undefined) return void waitForFinalProbe(draft, operation, probe.askedAt)
+  const retryAt = addMs(probe.answeredAt, PROBE_INTERVAL_MS)
+  if (isReached(retryAt, draft.now)) repeatFinalProbe(draft, operation)
+  else draft.scheduleWakeAt(retryAt)
 }
 
 /** Applies fresh probe results to a power operation that is about to cut power or has just begun to. */
 export function applyProbeResults(
   draft: Draft,
   operation: PowerOperation,
-  answers: readonly Evidence[] | undefined,
+  results: readonly Evidence[] | undefined,
 ): void {
-  const look = operation.finalProbe
-  const host = hostOf(draft.state, operation.target)
-  if (look === undefined || host === undefined || answers === undefined) return
-  const fresh = answers.filter(({ sentAt }) => reached(look.askedAt, sentAt))
-  if (operation.phase === 'checking') return recordFinalProbe(draft, operation, host, fresh)
-  const before = fresh.filter(({ sentAt }) => operation.allOffAt === undefined || !reached(operation.allOffAt, sentAt))
-  const life = before.filter((each) => provesAlive(operation, host, each))
-  if (isCancelledByReply(operation) && life.length > 0 && operation.aborted === undefined) {
-    const sentence = `${operation.target} responded again before its power was cut (${describeEvidence(life)}).`
-    return putOperation(draft, operation.id, { aborted: { code: 'host-alive', sentence } })
+  const probe = operation.finalProbe
+  const host = findHostPolicy(draft.state, operation.target)
+  if (probe === undefined || host === undefined || results === undefined) return
+  const freshResults = results.filter(({ sentAt }) => isReached(probe.askedAt, sentAt))
+  if (operation.phase === 'checking') return recordFinalProbe(draft, operation, host, freshResults)
+  const resultsBeforeOff = freshResults.filter(
+    ({ sentAt }) => operation.allOffAt === undefined || !isReached(operation.allOffAt, sentAt),
+  )
+  const aliveResults = resultsBeforeOff.filter((result) => provesAlive(operation, host, result))
+  if (isCancelledByReply(operation) && aliveResults.length > 0 && operation.aborted === undefined) {
+    const sentence = `${operation.target} responded again before its power was cut (${describeEvidence(aliveResults)}).`
+    return updateOperation(draft, operation.id, { aborted: { code: 'host-alive', sentence } })
   }
-  if (operation.phase === 'all-off') recordFinalProbe(draft, operation, host, fresh)
+  if (operation.phase === 'all-off') recordFinalProbe(draft, operation, host, freshResults)
 }
 
-function recordFinalProbe(draft: Draft, operation: PowerOperation, host: HostPolicy, fresh: readonly Evidence[]): void {
-  const look = operation.finalProbe
-  if (look === undefined || look.answeredAt !== undefined) return
-  const complete = host.channels.every(
-    ({ name, proves }) => proves === 'none' || fresh.some(({ channel }) => channel === name),
+function recordFinalProbe(
+  draft: Draft,
+  operation: PowerOperation,
+  host: HostPolicy,
+  freshResults: readonly Evidence[],
+): void {
+  const probe = operation.finalProbe
+  if (probe === undefined || probe.answeredAt !== undefined) return
+  const isComplete = host.channels.every(
+    ({ name, proves }) => proves === 'none' || freshResults.some(({ channel }) => channel === name),
   )
-  if (fresh.length === 0 || !complete) return
-  const broken = fresh.find(({ says, channel }) => says === 'probe-broken' && canProveHostAlive(host, channel))
-  if (broken !== undefined && (operation.purpose === 'recovery' || operation.purpose === 'update')) {
-    const sentence = `The probe ${broken.channel} is not working: ${broken.detail}.`
-    return putOperation(draft, operation.id, { aborted: { code: 'evidence-missing', sentence } })
+  if (freshResults.length === 0 || !isComplete) return
+  const brokenResult = freshResults.find(
+    ({ says, channel }) => says === 'probe-broken' && canProveHostAlive(host, channel),
+  )
+  if (brokenResult !== undefined && (operation.purpose === 'recovery' || operation.purpose === 'update')) {
+    const sentence = `The probe ${brokenResult.channel} is not working: ${brokenResult.detail}.`
+    return updateOperation(draft, operation.id, { aborted: { code: 'evidence-missing', sentence } })
   }
-  const alive = fresh.some((each) => provesAlive(operation, host, each))
-  putOperation(draft, operation.id, {
-    finalProbe: { ...look, answeredAt: lastReceivedAt(fresh), alive, sentence: describeEvidence(fresh) },
+  const alive = freshResults.some((entry) => provesAlive(operation, host, entry))
+  updateOperation(draft, operation.id, {
+    finalProbe: { ...probe, answeredAt: lastReceivedAt(freshResults), alive, sentence: describeEvidence(freshResults) },
     evidence: [
-      ...operation.evidence.filter((each) => !each.startsWith(FINAL_PROBE_PREFIX)),
-      `${FINAL_PROBE_PREFIX}${describeEvidence(fresh)}`,
+      ...operation.evidence.filter((entry) => !entry.startsWith(FINAL_PROBE_PREFIX)),
+      `${FINAL_PROBE_PREFIX}${describeEvidence(freshResults)}`,
     ],
   })
 }
 
 /** Returns when the last result was received, which may be earlier than when it is processed. */
-function lastReceivedAt(answers: readonly Evidence[]): At {
-  return answers.reduce(
-    (latest, { receivedAt }) => (reached(latest, receivedAt) ? receivedAt : latest),
-    (answers[0] as Evidence).receivedAt,
+function lastReceivedAt(results: readonly Evidence[]): Instant {
+  return results.reduce(
+    (latest, { receivedAt }) => (isReached(latest, receivedAt) ? receivedAt : latest),
+    (results[0] as Evidence).receivedAt,
   )
 }
 
@@ -132,8 +141,8 @@ function lastReceivedAt(answers: readonly Evidence[]): At {
  * update, because a hung reboot often still answers pings.
  */
 function provesAlive({ purpose }: PowerOperation, host: HostPolicy, { says, proves }: Evidence): boolean {
-  const cyclesWedged = host.onWedged === 'cycle' || purpose === 'update'
-  const userlandOnly = cyclesWedged && host.channels.some((channel) => channel.proves === 'userland')
+  const cyclesWhenWedged = host.onWedged === 'cycle' || purpose === 'update'
+  const userlandOnly = cyclesWhenWedged && host.channels.some((channel) => channel.proves === 'userland')
   return says === 'life' && (userlandOnly ? proves === 'userland' : proves !== 'none')
 }
 

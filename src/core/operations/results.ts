@@ -1,9 +1,15 @@
-import { checkIdentity, deviceNowOf, observeDeviceFailure } from '../power/outlets.ts'
+import { checkIdentity, getLiveDeviceState, observeDeviceFailure } from '../power/outlets.ts'
 import type { Draft } from '../state/draft.ts'
-import type { Command, CommandResult, OutletProgress, PowerOperation, Reading } from '../state/features/power.ts'
-import { metaOf } from '../state/initial.ts'
-import { later, reached } from '../time.ts'
-import { backoffMs, putOperation, slowestCommandMsOf, updateOutletProgress } from './command.ts'
+import type {
+  Command,
+  CommandResult,
+  OutletProgress,
+  PowerOperation,
+  TimedOutletReading,
+} from '../state/features/power.ts'
+import { getMeta } from '../state/initial.ts'
+import { addMs, isReached } from '../time.ts'
+import { backoffMs, getSlowestCommandMs, updateOperation, updateOutletProgress } from './command.ts'
 import { handleIneffectiveOff, handleReadDuringOff, REREAD_INTERVAL_MS, recordOffConfirmed } from './turning-off.ts'
 import { handlePowerOnAcknowledged, handlePowerOnFailure, handleReadAfterOn } from './turning-on.ts'
 
@@ -17,16 +23,16 @@ export function handleCommandResult(draft: Draft, id: string, result: CommandRes
   if (command === undefined) return
   draft.put('commands', id, undefined)
   const operation = draft.state.operations[command.operation]
-  const leg = operation?.outlets[command.outletIndex]
-  if (operation === undefined || leg?.command !== id || command.epoch !== metaOf(draft.state).epoch) return
+  const progress = operation?.outlets[command.outletIndex]
+  if (operation === undefined || progress?.command !== id || command.epoch !== getMeta(draft.state).epoch) return
   const lastError = result.outcome === 'ok' ? undefined : { code: result.code, sentence: result.sentence }
   const reading = result.outcome === 'ok' ? result.reading : undefined
   updateOutletProgress(draft, operation.id, command.outletIndex, {
     command: undefined,
-    lastError: lastError ?? (command.op === 'on' || command.op === 'off' ? undefined : leg.lastError),
+    lastError: lastError ?? (command.op === 'on' || command.op === 'off' ? undefined : progress.lastError),
     ...(reading === undefined ? {} : { last: reading }),
   })
-  if (reading !== undefined) rememberReading(draft, command, reading)
+  if (reading !== undefined) storeReading(draft, command, reading)
   const current = draft.state.operations[operation.id] as PowerOperation
   switch (command.op) {
     case 'identify':
@@ -44,35 +50,35 @@ export function handleCommandResult(draft: Draft, id: string, result: CommandRes
   }
 }
 
-function rememberReading(draft: Draft, command: Command, reading: Reading): void {
+function storeReading(draft: Draft, command: Command, reading: TimedOutletReading): void {
   const { device, outlet } = command.ref
-  const before = deviceNowOf(draft, device)
+  const before = getLiveDeviceState(draft, device)
   draft.put('devicesNow', device, { ...before, readings: { ...before.readings, [outlet]: reading } })
 }
 
 function handleIdentifyResult(draft: Draft, operation: PowerOperation, command: Command, result: CommandResult): void {
   const { device, outlet } = command.ref
-  const leg = operation.outlets[command.outletIndex] as OutletProgress
+  const progress = operation.outlets[command.outletIndex] as OutletProgress
   if (result.outcome !== 'ok' || result.identity === undefined) {
-    const checking = operation.phase === 'checking'
-    const waitMs = backoffMs(leg.attempts, checking ? IDENTIFY_BACKOFF_MAX_MS : POWER_ON_IDENTIFY_MAX_BACKOFF_MS)
-    updateOutletProgress(draft, operation.id, command.outletIndex, { nextAt: later(draft.now, waitMs) })
+    const isChecking = operation.phase === 'checking'
+    const waitMs = backoffMs(progress.attempts, isChecking ? IDENTIFY_BACKOFF_MAX_MS : POWER_ON_IDENTIFY_MAX_BACKOFF_MS)
+    updateOutletProgress(draft, operation.id, command.outletIndex, { nextAt: addMs(draft.now, waitMs) })
     if (result.outcome !== 'ok') observeDeviceFailure(draft, device, result.code, result.sentence)
-    return draft.wakeIn(waitMs)
+    return draft.scheduleWakeIn(waitMs)
   }
   const reading = result.reading
   const identityOk = checkIdentity(draft, device, result.identity, reading === undefined ? {} : { [outlet]: reading })
-  draft.put('devicesNow', device, { ...deviceNowOf(draft, device), reachable: true, identityOk, failures: 0 })
+  draft.put('devicesNow', device, { ...getLiveDeviceState(draft, device), reachable: true, identityOk, failures: 0 })
   const mismatch = { code: 'identity-mismatch', sentence: `${device} does not match its pinned identity.` }
   updateOutletProgress(draft, operation.id, command.outletIndex, {
     identityOk,
     ...(operation.phase === 'all-off' ? { attempts: 0 } : {}),
-    ...(leg.before === undefined && reading !== undefined ? { before: reading } : {}),
+    ...(progress.before === undefined && reading !== undefined ? { before: reading } : {}),
     ...(identityOk ? {} : { lastError: mismatch }),
   })
   if (!identityOk && operation.phase === 'all-off') {
-    putOperation(draft, operation.id, { aborted: { ...mismatch, code: 'identity-mismatch' } })
-  } else if (!identityOk && operation.phase !== 'checking' && leg.step !== 'on') {
+    updateOperation(draft, operation.id, { aborted: { ...mismatch, code: 'identity-mismatch' } })
+  } else if (!identityOk && operation.phase !== 'checking' && progress.step !== 'on') {
     // An identity mismatch counts as a failure to turn on only if the outlet still has to be turned on.
     handlePowerOnFailure(draft, draft.state.operations[operation.id] as PowerOperation, command.outletIndex)
   }
@@ -82,13 +88,13 @@ function handleIdentifyResult(draft: Draft, operation: PowerOperation, command: 
 function handleArmResult(draft: Draft, operation: PowerOperation, command: Command, result: CommandResult): void {
   const ok = result.outcome === 'ok'
   // A command that timed out may still have armed the device's timer, so the timer has to be disarmed later.
-  const mayBe = ok || result.outcome === 'ambiguous'
+  const mayBeArmed = ok || result.outcome === 'ambiguous'
   updateOutletProgress(draft, operation.id, command.outletIndex, {
-    timerArmed: mayBe ? 'yes' : 'refused',
-    ...(ok ? { deviceTimerAt: later(draft.now, (command.armSeconds ?? 0) * 1000) } : {}),
+    timerArmed: mayBeArmed ? 'yes' : 'refused',
+    ...(ok ? { deviceTimerAt: addMs(draft.now, (command.armSeconds ?? 0) * 1000) } : {}),
     ...(operation.outlets[command.outletIndex]?.step === 'arming' ? { step: 'turning-off' as const, attempts: 0 } : {}),
   })
-  draft.wakeIn(0)
+  draft.scheduleWakeIn(0)
 }
 
 function handleDisarmResult(draft: Draft, operation: PowerOperation, command: Command, result: CommandResult): void {
@@ -97,56 +103,56 @@ function handleDisarmResult(draft: Draft, operation: PowerOperation, command: Co
   updateOutletProgress(draft, operation.id, command.outletIndex, {
     ...(done
       ? { timerArmed: 'disarmed' as const, deviceTimerAt: undefined }
-      : { nextAt: later(draft.now, TIMER_DISARM_RETRY_MS) }),
+      : { nextAt: addMs(draft.now, TIMER_DISARM_RETRY_MS) }),
   })
-  draft.wakeIn(done ? 0 : TIMER_DISARM_RETRY_MS)
+  draft.scheduleWakeIn(done ? 0 : TIMER_DISARM_RETRY_MS)
 }
 
 function handlePowerOffResult(draft: Draft, operation: PowerOperation, command: Command, result: CommandResult): void {
-  const leg = operation.outlets[command.outletIndex] as OutletProgress
+  const progress = operation.outlets[command.outletIndex] as OutletProgress
   const sent = result.outcome !== 'not-sent' && result.outcome !== 'failed'
-  const landsUntil = later(draft.now, slowestCommandMsOf(draft, leg))
+  const mayApplyUntil = addMs(draft.now, getSlowestCommandMs(draft, progress))
   // The operation has advanced to a later step, but the OFF command that was sent may still take effect.
-  if (leg.step !== 'turning-off') {
-    if (sent) updateOutletProgress(draft, operation.id, command.outletIndex, { offMayLandUntil: landsUntil })
+  if (progress.step !== 'turning-off') {
+    if (sent) updateOutletProgress(draft, operation.id, command.outletIndex, { offMayLandUntil: mayApplyUntil })
     return
   }
   if (result.outcome === 'ok' && result.reading?.state === 'off')
     return recordOffConfirmed(draft, operation, command.outletIndex)
   if (sent) {
     updateOutletProgress(draft, operation.id, command.outletIndex, {
-      offMayLandUntil: landsUntil,
-      nextAt: later(draft.now, REREAD_INTERVAL_MS),
+      offMayLandUntil: mayApplyUntil,
+      nextAt: addMs(draft.now, REREAD_INTERVAL_MS),
     })
-    return draft.wakeIn(REREAD_INTERVAL_MS)
+    return draft.scheduleWakeIn(REREAD_INTERVAL_MS)
   }
   handleIneffectiveOff(
     draft,
     operation,
     command.outletIndex,
     result.sentence,
-    backoffMs(leg.attempts, IDENTIFY_BACKOFF_MAX_MS),
+    backoffMs(progress.attempts, IDENTIFY_BACKOFF_MAX_MS),
   )
 }
 
 function handlePowerOnResult(draft: Draft, operation: PowerOperation, command: Command, result: CommandResult): void {
-  const leg = operation.outlets[command.outletIndex] as OutletProgress
-  if (leg.step !== 'turning-on') return
+  const progress = operation.outlets[command.outletIndex] as OutletProgress
+  if (progress.step !== 'turning-on') return
   if (result.outcome === 'ok' && result.reading?.state === 'on')
     return handlePowerOnAcknowledged(draft, operation, command.outletIndex)
   handlePowerOnFailure(draft, operation, command.outletIndex)
 }
 
 function handleReadResult(draft: Draft, operation: PowerOperation, command: Command, result: CommandResult): void {
-  const leg = operation.outlets[command.outletIndex] as OutletProgress
+  const progress = operation.outlets[command.outletIndex] as OutletProgress
   const state = result.outcome === 'ok' ? (result.reading?.state ?? 'unknown') : 'unknown'
-  if (leg.step === 'settling') return handleReadAfterOn(draft, operation, command.outletIndex, state)
-  if (leg.step !== 'turning-off') return
-  const mayLand = leg.offMayLandUntil !== undefined && !reached(leg.offMayLandUntil, draft.now)
-  if (state === 'unknown' && !mayLand) {
-    const sentence = `The watchdog cannot verify that outlet ${leg.ref.device}/${leg.ref.outlet} is off: ${leg.lastError?.sentence ?? 'the device reported no state.'}`
-    putOperation(draft, operation.id, { aborted: { code: 'off-unverified', sentence } })
-    return draft.wakeIn(0)
+  if (progress.step === 'settling') return handleReadAfterOn(draft, operation, command.outletIndex, state)
+  if (progress.step !== 'turning-off') return
+  const isOffPending = progress.offMayLandUntil !== undefined && !isReached(progress.offMayLandUntil, draft.now)
+  if (state === 'unknown' && !isOffPending) {
+    const sentence = `The watchdog cannot verify that outlet ${progress.ref.device}/${progress.ref.outlet} is off: ${progress.lastError?.sentence ?? 'the device reported no state.'}`
+    updateOperation(draft, operation.id, { aborted: { code: 'off-unverified', sentence } })
+    return draft.scheduleWakeIn(0)
   }
   handleReadDuringOff(draft, operation, command.outletIndex, state)
 }

@@ -1,11 +1,17 @@
-import { durationText } from '../phrase.ts'
-import { outletSubjectPhrase } from '../power/arbiter.ts'
+import { formatDurationText } from '../format.ts'
+import { formatOutletSubject } from '../power/arbiter.ts'
 import type { Draft } from '../state/draft.ts'
 import { OPERATION_NAMES, type OutletProgress, outletKey, type PowerOperation } from '../state/features/power.ts'
-import { later, reached } from '../time.ts'
-import { blockingGuards } from './checking.ts'
-import { autoOnTimerSeconds, issueCommand, putOperation, slowestCommandMsOf, updateOutletProgress } from './command.ts'
+import { addMs, isReached } from '../time.ts'
+import {
+  autoOnTimerSeconds,
+  getSlowestCommandMs,
+  issueCommand,
+  updateOperation,
+  updateOutletProgress,
+} from './command.ts'
 import { ensureFreshFinalProbe, issueOffCommand, keepProbingDuringOff } from './final-probe.ts'
+import { blockingGuards } from './prechecks.ts'
 
 const MAX_POWER_OFF_ATTEMPTS = 3
 /** The interval between reads of an outlet while an earlier OFF command may still take effect. */
@@ -43,31 +49,31 @@ export function abortReasonIfBackOn(draft: Draft, { outlets }: PowerOperation): 
 }
 
 function stepOutletOff(draft: Draft, operation: PowerOperation, index: number): void {
-  const leg = operation.outlets[index] as OutletProgress
-  if (leg.command !== undefined || leg.step === 'off') return
-  if (leg.nextAt !== undefined && !reached(leg.nextAt, draft.now)) return draft.wakeBy(leg.nextAt)
-  if (leg.attempts >= MAX_POWER_OFF_ATTEMPTS || (leg.offTries ?? 0) >= MAX_POWER_OFF_ATTEMPTS) {
-    const sentence = `Outlet ${outletKey(leg.ref)} could not be turned off: ${leg.lastError?.sentence ?? 'it is still on.'}`
-    return putOperation(draft, operation.id, { aborted: { code: 'off-failed', sentence } })
+  const outlet = operation.outlets[index] as OutletProgress
+  if (outlet.command !== undefined || outlet.step === 'off') return
+  if (outlet.nextAt !== undefined && !isReached(outlet.nextAt, draft.now)) return draft.scheduleWakeAt(outlet.nextAt)
+  if (outlet.attempts >= MAX_POWER_OFF_ATTEMPTS || (outlet.offTries ?? 0) >= MAX_POWER_OFF_ATTEMPTS) {
+    const sentence = `Outlet ${outletKey(outlet.ref)} could not be turned off: ${outlet.lastError?.sentence ?? 'it is still on.'}`
+    return updateOperation(draft, operation.id, { aborted: { code: 'off-failed', sentence } })
   }
   // The device's identity is checked again after a restart, or after the operation was reassigned to a request with
   // higher priority.
-  if (leg.identityOk !== true) return issueCommand(draft, operation, index, 'identify')
-  if (leg.step === 'arming') {
+  if (outlet.identityOk !== true) return issueCommand(draft, operation, index, 'identify')
+  if (outlet.step === 'arming') {
     return issueCommand(draft, operation, index, 'arm', { armSeconds: autoOnTimerSeconds(operation) })
   }
   // The outcome of an earlier OFF is unknown, so the outlet is read before anything else is sent.
-  if (leg.offMayLandUntil !== undefined) return issueCommand(draft, operation, index, 'read')
+  if (outlet.offMayLandUntil !== undefined) return issueCommand(draft, operation, index, 'read')
   // One final probe covers all outlets, so it runs only when every device is ready to switch off.
   if (operation.outlets.some(isPreparingForOff) || !ensureFreshFinalProbe(draft, operation)) return
   const refusals = blockingGuards(draft, operation)
   if (refusals.length > 0) {
-    const sentence = refusals.map((each) => each.sentence).join(' ')
-    return putOperation(draft, operation.id, { aborted: { code: (refusals[0] as { code: string }).code, sentence } })
+    const sentence = refusals.map((refusal) => refusal.sentence).join(' ')
+    return updateOperation(draft, operation.id, { aborted: { code: (refusals[0] as { code: string }).code, sentence } })
   }
   updateOutletProgress(draft, operation.id, index, {
-    offCommittedAt: leg.offCommittedAt ?? draft.now,
-    offTries: (leg.offTries ?? 0) + 1,
+    offCommittedAt: outlet.offCommittedAt ?? draft.now,
+    offTries: (outlet.offTries ?? 0) + 1,
   })
   issueOffCommand(draft, operation, index)
 }
@@ -84,26 +90,26 @@ export function handleIneffectiveOff(
   draft: Draft,
   operation: PowerOperation,
   index: number,
-  why: string,
+  reason: string,
   waitMs: number,
 ): void {
-  const leg = operation.outlets[index] as OutletProgress
+  const outlet = operation.outlets[index] as OutletProgress
   updateOutletProgress(draft, operation.id, index, {
     identityOk: undefined,
     offMayLandUntil: undefined,
-    nextAt: later(draft.now, waitMs),
+    nextAt: addMs(draft.now, waitMs),
   })
   if (operation.finalProbe !== undefined)
-    putOperation(draft, operation.id, { finalProbe: { ...operation.finalProbe, spent: true } })
-  if ((leg.offTries ?? 0) < MAX_POWER_OFF_ATTEMPTS) {
-    const next =
+    updateOperation(draft, operation.id, { finalProbe: { ...operation.finalProbe, spent: true } })
+  if ((outlet.offTries ?? 0) < MAX_POWER_OFF_ATTEMPTS) {
+    const retryNote =
       operation.finalProbe === undefined ? '' : `, and ${operation.target} will be probed again before the next attempt`
-    draft.report('off-not-landed', `Outlet ${outletKey(leg.ref)} is still on${next}: ${why}`, {
+    draft.report('off-not-landed', `Outlet ${outletKey(outlet.ref)} is still on${retryNote}: ${reason}`, {
       host: operation.target,
       operation: operation.id,
     })
   }
-  draft.wakeIn(waitMs)
+  draft.scheduleWakeIn(waitMs)
 }
 
 /**
@@ -116,20 +122,20 @@ export function handleReadDuringOff(
   index: number,
   state: 'on' | 'off' | 'unknown',
 ): void {
-  const leg = operation.outlets[index] as OutletProgress
+  const outlet = operation.outlets[index] as OutletProgress
   if (state === 'off') return recordOffConfirmed(draft, operation, index)
-  const mayLand = leg.offMayLandUntil !== undefined && !reached(leg.offMayLandUntil, draft.now)
+  const isOffPending = outlet.offMayLandUntil !== undefined && !isReached(outlet.offMayLandUntil, draft.now)
   // Reading the outlet does not count as an attempt to turn it off.
   updateOutletProgress(draft, operation.id, index, {
-    attempts: Math.max(0, leg.attempts - 1),
-    nextAt: later(draft.now, REREAD_INTERVAL_MS),
+    attempts: Math.max(0, outlet.attempts - 1),
+    nextAt: addMs(draft.now, REREAD_INTERVAL_MS),
   })
-  if (mayLand || state === 'unknown') return draft.wakeIn(REREAD_INTERVAL_MS)
+  if (isOffPending || state === 'unknown') return draft.scheduleWakeIn(REREAD_INTERVAL_MS)
   handleIneffectiveOff(
     draft,
     operation,
     index,
-    leg.lastError?.sentence ?? 'the OFF command had no effect.',
+    outlet.lastError?.sentence ?? 'the OFF command had no effect.',
     REREAD_INTERVAL_MS,
   )
 }
@@ -139,21 +145,22 @@ export function recordOffConfirmed(draft: Draft, operation: PowerOperation, inde
     step: 'off',
     offConfirmedAt: draft.now,
     // An earlier OFF command may still take effect, so the outlet cannot be verified as on before this time.
-    offMayLandUntil: later(draft.now, slowestCommandMsOf(draft, operation.outlets[index] as OutletProgress)),
+    offMayLandUntil: addMs(draft.now, getSlowestCommandMs(draft, operation.outlets[index] as OutletProgress)),
     nextAt: undefined,
     attempts: 0,
   })
-  draft.wakeIn(0)
+  draft.scheduleWakeIn(0)
 }
 
 function beginOffPeriod(draft: Draft, operation: PowerOperation): void {
-  const stays = operation.kind === 'off' ? 'until the request ends' : `for ${durationText(operation.holdMs)}`
-  putOperation(draft, operation.id, { phase: 'holding', allOffAt: draft.now, mappingProbes: 0 })
-  draft.report('outlets-off', `${outletSubjectPhrase(operation)} verified off, ${stays}.`, {
+  const durationPhrase =
+    operation.kind === 'off' ? 'until the request ends' : `for ${formatDurationText(operation.holdMs)}`
+  updateOperation(draft, operation.id, { phase: 'holding', allOffAt: draft.now, mappingProbes: 0 })
+  draft.report('outlets-off', `${formatOutletSubject(operation)} verified off, ${durationPhrase}.`, {
     host: operation.target,
     operation: operation.id,
   })
-  draft.wakeIn(0)
+  draft.scheduleWakeIn(0)
 }
 
 /** Aborts an operation by turning on, and verifying, every outlet that it may have turned off. */
@@ -176,17 +183,17 @@ export function abortAndRestorePower(draft: Draft, operation: PowerOperation): v
  * switched it.
  */
 export function startTurningOn(draft: Draft, operation: PowerOperation): void {
-  putOperation(draft, operation.id, {
+  updateOperation(draft, operation.id, {
     phase: 'all-on',
     aborted: operation.aborted,
     turningOnSince: draft.now,
-    outlets: operation.outlets.map((leg) => ({
-      ...leg,
-      step: leg.offCommittedAt === undefined ? 'on' : 'turning-on',
+    outlets: operation.outlets.map((outlet) => ({
+      ...outlet,
+      step: outlet.offCommittedAt === undefined ? 'on' : 'turning-on',
       identityOk: undefined,
       attempts: 0,
       nextAt: undefined,
     })),
   })
-  draft.wakeIn(0)
+  draft.scheduleWakeIn(0)
 }

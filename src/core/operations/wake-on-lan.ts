@@ -1,19 +1,19 @@
 import type { GuardCode } from '../codes.ts'
-import { refusalsFor } from '../guards/evaluate.ts'
-import { durationText } from '../phrase.ts'
-import { operationOnTarget } from '../power/arbiter.ts'
+import { formatDurationText } from '../format.ts'
+import { listPowerCutHolds } from '../guards/evaluate.ts'
+import { findTargetOperation } from '../power/arbiter.ts'
 import type { Draft } from '../state/draft.ts'
-import { outletKey, type Purpose } from '../state/features/power.ts'
+import { elapsedSinceMs } from '../state/elapsed.ts'
+import { outletKey, type RequestPurpose } from '../state/features/power.ts'
 import type { HostPolicy, Policy, WakeOnLan } from '../state/policy.ts'
-import { sinceMs } from '../state/since.ts'
 import type { LiveHostState, State } from '../state/types.ts'
-import { reached } from '../time.ts'
+import { isReached } from '../time.ts'
 
 /**
  * Magic packets are resent because they are not acknowledged, and a network card needs time to bring its link up after
  * power returns.
  */
-const RESEND_MS = 30_000
+const RESEND_INTERVAL_MS = 30_000
 
 /** The guards that also block waking a host. The other guards only concern cutting power. */
 const WAKE_BLOCKING_GUARDS: readonly GuardCode[] = [
@@ -28,7 +28,7 @@ const WAKE_BLOCKING_GUARDS: readonly GuardCode[] = [
 /**
  * Returns the destination of a host's Wake-on-LAN packets. It falls back to the MAC address in the UPS configuration.
  */
-export function wakeOnLanOf({ ups }: Policy, { name, wakeOnLan }: HostPolicy): WakeOnLan | undefined {
+export function resolveWakeOnLan({ ups }: Policy, { name, wakeOnLan }: HostPolicy): WakeOnLan | undefined {
   if (wakeOnLan !== undefined) return wakeOnLan
   const mac = ups?.hosts.find(({ host }) => host === name)?.mac
   return mac === undefined ? undefined : { mac, broadcast: '255.255.255.255', port: 9 }
@@ -39,35 +39,35 @@ export function wakeOnLanOf({ ups }: Policy, { name, wakeOnLan }: HostPolicy): W
  * otherwise, because a person may have turned them off. Updates and the power failure plan start their hosts
  * themselves.
  */
-export function startWakeOnLan(draft: Draft, host: HostPolicy, purpose: Purpose): void {
+export function startWakeOnLan(draft: Draft, host: HostPolicy, purpose: RequestPurpose): void {
   if (purpose !== 'recovery' && purpose !== 'operator') return
-  if ((purpose === 'operator' ? wakeOnLanOf(draft.state.policy, host) : host.wakeOnLan) === undefined) return
-  draft.putRecord(host.name, { waking: { since: draft.now, purpose } })
+  if ((purpose === 'operator' ? resolveWakeOnLan(draft.state.policy, host) : host.wakeOnLan) === undefined) return
+  draft.updateHostRecord(host.name, { waking: { since: draft.now, purpose } })
 }
 
 /** Sends magic packets until the host replies, its time to boot has run out, or its power is switched again. */
 export function resendWakeOnLan(draft: Draft, host: HostPolicy, { lastLifeAt }: LiveHostState): void {
   const { state, now } = draft
   const waking = state.hosts[host.name]?.waking
-  const to = waking && wakeOnLanOf(state.policy, host)
-  if (waking === undefined || to === undefined) return
+  const destination = waking && resolveWakeOnLan(state.policy, host)
+  if (waking === undefined || destination === undefined) return
   const { since, sentAt, purpose } = waking
-  const hasReplied = lastLifeAt !== undefined && (lastLifeAt.bootId !== since.bootId || !reached(lastLifeAt, since))
-  if (hasReplied || sinceMs(state, since, now) > host.bootGraceMs || isOffOrBeingSwitched(state, host)) {
-    return draft.putRecord(host.name, { waking: undefined })
+  const hasReplied = lastLifeAt !== undefined && (lastLifeAt.bootId !== since.bootId || !isReached(lastLifeAt, since))
+  if (hasReplied || elapsedSinceMs(state, since, now) > host.bootGraceMs || isOffOrBeingSwitched(state, host)) {
+    return draft.updateHostRecord(host.name, { waking: undefined })
   }
-  const leftMs = sentAt === undefined ? 0 : RESEND_MS - sinceMs(state, sentAt, now)
-  if (leftMs > 0) return draft.wakeIn(leftMs)
-  if (refusalsFor(state, host, purpose, now).some(({ code }) => WAKE_BLOCKING_GUARDS.includes(code))) return
-  draft.putRecord(host.name, { waking: { ...waking, sentAt: now } })
-  draft.effect({ kind: 'wake-on-lan', host: host.name, ...to })
-  draft.wakeIn(RESEND_MS)
+  const remainingMs = sentAt === undefined ? 0 : RESEND_INTERVAL_MS - elapsedSinceMs(state, sentAt, now)
+  if (remainingMs > 0) return draft.scheduleWakeIn(remainingMs)
+  if (listPowerCutHolds(state, host, purpose, now).some(({ code }) => WAKE_BLOCKING_GUARDS.includes(code))) return
+  draft.updateHostRecord(host.name, { waking: { ...waking, sentAt: now } })
+  draft.addEffect({ kind: 'wake-on-lan', host: host.name, ...destination })
+  draft.scheduleWakeIn(RESEND_INTERVAL_MS)
   if (sentAt !== undefined) return
-  const sentence = `Sending Wake-on-LAN packets to ${host.name} (${to.mac}) until it responds, for up to ${durationText(host.bootGraceMs)}.`
+  const sentence = `Sending Wake-on-LAN packets to ${host.name} (${destination.mac}) until it responds, for up to ${formatDurationText(host.bootGraceMs)}.`
   draft.report('wake-on-lan-sent', sentence, { host: host.name })
 }
 
 function isOffOrBeingSwitched(state: State, { name, levels }: HostPolicy): boolean {
-  if (operationOnTarget(state, name) !== undefined) return true
+  if (findTargetOperation(state, name) !== undefined) return true
   return (levels[0] ?? []).some((ref) => state.outlets[outletKey(ref)]?.lastState === 'off')
 }

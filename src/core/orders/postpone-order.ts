@@ -1,9 +1,9 @@
-import { activePowerOutage, anyOnBattery } from '../queries/supply.ts'
+import { activePowerOutage, isAnyUpsOnBattery } from '../queries/supply.ts'
 import type { Draft } from '../state/draft.ts'
 import type { OperatorRequest, State } from '../state/types.ts'
-import { OutageEditor } from '../ups/outage-edit.ts'
-import { computePostponement, postponementSentence } from '../ups/timing/postpone.ts'
-import { refuseOperatorRequest, respondToOperator } from './answer.ts'
+import { OutageEditor } from '../ups/outage-editor.ts'
+import { computePostponement, describePostponement } from '../ups/timing/postpone.ts'
+import { refuseOperatorRequest, respondToOperator } from './respond.ts'
 
 /** Postpones the next stage of the current power failure. */
 export function handlePostponeRequest(draft: Draft, order: Extract<OperatorRequest, { order: 'postpone' }>): void {
@@ -11,19 +11,19 @@ export function handlePostponeRequest(draft: Draft, order: Extract<OperatorReque
   const { ups } = state.policy
   const outage = activePowerOutage(state)
   if (ups === undefined || outage?.phase !== 'on-battery') {
-    const sentence = anyOnBattery(state, now)
+    const sentence = isAnyUpsOnBattery(state, now)
       ? 'The UPS has only just gone on battery, and the power failure plan has not started yet. Try again in a moment.'
       : 'No UPS is on battery, so there is nothing to postpone.'
     return refuseOperatorRequest(draft, order, 'no-power-failure', sentence)
   }
-  const planned = computePostponement(state, outage, now, order.forMs)
-  if (!planned.ok) return refuseOperatorRequest(draft, order, planned.code, planned.sentence)
-  const dryRun = outage.dryRun ? ' The watchdog is in dry-run mode, so the shutdown will only be reported.' : ''
-  const sentence = `${postponementSentence(planned, order.forMs)}${dryRun}`
-  const edit = new OutageEditor(draft, ups, outage)
-  edit.set({ stages: planned.stages })
-  edit.report('power-stage-postponed', `${order.by}: ${sentence}`)
-  edit.save()
+  const postponement = computePostponement(state, outage, now, order.forMs)
+  if (!postponement.ok) return refuseOperatorRequest(draft, order, postponement.code, postponement.sentence)
+  const dryRunNote = outage.dryRun ? ' The watchdog is in dry-run mode, so the shutdown will only be reported.' : ''
+  const sentence = `${describePostponement(postponement, order.forMs)}${dryRunNote}`
+  const editor = new OutageEditor(draft, ups, outage)
+  editor.set({ stages: postponement.stages })
+  editor.report('power-stage-postponed', `${order.by}: ${sentence}`)
+  editor.save()
   respondToOperator(draft, true, 'postponed', sentence)
 }
 

@@ -1,24 +1,24 @@
 import type { GuardCode, Hold } from '../codes.ts'
-import { refusalsFor } from '../guards/evaluate.ts'
-import { startWakeOnLan, wakeOnLanOf } from '../operations/wake-on-lan.ts'
-import { asClause, durationText } from '../phrase.ts'
+import { asClause, formatDurationText } from '../format.ts'
+import { listPowerCutHolds } from '../guards/evaluate.ts'
+import { resolveWakeOnLan, startWakeOnLan } from '../operations/wake-on-lan.ts'
 import {
-  hostOf,
-  hostPolicyOfTarget,
+  findHostPolicy,
+  findTargetOperation,
   OUTLET_PREFIX,
-  operationOnTarget,
   POWER_ON_REQUEST_TTL_MS,
+  resolveTargetPolicy,
 } from '../power/arbiter.ts'
-import { deviceOf, hostsOnOutlet, offOnPurpose, outletOf } from '../power/outlets.ts'
-import { endRequest, makeRequest, requestsForTarget } from '../power/requests.ts'
+import { findDevicePolicy, findOutletPolicy, hostsOnOutlet, isKeptOffOnRequest } from '../power/outlets.ts'
+import { createRequest, endRequest, requestsForTarget } from '../power/requests.ts'
 import type { Draft } from '../state/draft.ts'
 import { type DeviceRef, outletKey, type PowerRequest } from '../state/features/power.ts'
-import { feedsOf, roundOf } from '../state/initial.ts'
+import { getClusterFeeds, getRoundState } from '../state/initial.ts'
 import type { HostPolicy } from '../state/policy.ts'
-import { allOutlets } from '../state/policy-index.ts'
+import { listHostOutlets } from '../state/policy-index.ts'
 import type { OperatorRequest } from '../state/types.ts'
-import { elapsedMs, later, reached } from '../time.ts'
-import { refuseOperatorRequest, respondToOperator, unknownHostMessage } from './answer.ts'
+import { addMs, elapsedMs, isReached } from '../time.ts'
+import { refuseOperatorRequest, respondToOperator, unknownHostMessage } from './respond.ts'
 
 type SwitchOrder = Extract<OperatorRequest, { order: 'switch' }>
 
@@ -33,7 +33,7 @@ export const VERIFICATION_OFF_TIME_MS = 30_000
  * it.
  */
 export function handleSwitchRequest(draft: Draft, order: SwitchOrder): void {
-  if (roundOf(draft.state).stopping) {
+  if (getRoundState(draft.state).stopping) {
     return refuseOperatorRequest(
       draft,
       order,
@@ -43,15 +43,15 @@ export function handleSwitchRequest(draft: Draft, order: SwitchOrder): void {
   }
   const target = resolveSwitchTarget(draft, order)
   if (target === undefined) return
-  const busy = outletBusyMessage(draft, target)
-  if (busy !== undefined) return refuseOperatorRequest(draft, order, 'cycle-in-flight', busy, target)
-  const host = hostOf(draft.state, target)
+  const busyMessage = outletBusyMessage(draft, target)
+  if (busyMessage !== undefined) return refuseOperatorRequest(draft, order, 'cycle-in-flight', busyMessage, target)
+  const host = findHostPolicy(draft.state, target)
   if (order.goal === 'on' && host?.levels.length === 0) return wakeHostOnRequest(draft, order, host)
-  const refusals = refusalsOf(draft, order, target)
+  const refusals = listSwitchRefusals(draft, order, target)
   // Turning an outlet on is retried indefinitely, so a request for a nonexistent outlet would alert forever.
-  const missing = refusals.find(({ code }) => code === 'outlet-missing')
-  if (order.goal === 'on' && missing !== undefined && !isTurnedOffByWatchdog(draft, target)) {
-    return refuseOperatorRequest(draft, order, missing.code, missing.sentence, target)
+  const missingOutletRefusal = refusals.find(({ code }) => code === 'outlet-missing')
+  if (order.goal === 'on' && missingOutletRefusal !== undefined && !isTurnedOffByWatchdog(draft, target)) {
+    return refuseOperatorRequest(draft, order, missingOutletRefusal.code, missingOutletRefusal.sentence, target)
   }
   if (order.goal === 'on' && host !== undefined && isDownWithPower(draft, host))
     return startPoweredHost(draft, order, host)
@@ -66,14 +66,14 @@ export function handleSwitchRequest(draft: Draft, order: SwitchOrder): void {
 
 /** Resolves a host name or `DEVICE/OUTLET`. An outlet that is a host's only power supply resolves to that host. */
 function resolveSwitchTarget(draft: Draft, order: SwitchOrder): string | undefined {
-  if (hostOf(draft.state, order.target) !== undefined) return order.target
+  if (findHostPolicy(draft.state, order.target) !== undefined) return order.target
   const slash = order.target.indexOf('/')
   if (slash < 0) {
     refuseOperatorRequest(draft, order, 'unknown-host', unknownHostMessage(draft, order.target))
     return undefined
   }
   const ref: DeviceRef = { device: order.target.slice(0, slash), outlet: order.target.slice(slash + 1) }
-  if (deviceOf(draft.state, ref.device) === undefined) {
+  if (findDevicePolicy(draft.state, ref.device) === undefined) {
     refuseOperatorRequest(draft, order, 'unknown-device', `There is no power device named ${ref.device}.`)
     return undefined
   }
@@ -87,10 +87,10 @@ function resolveSwitchTarget(draft: Draft, order: SwitchOrder): string | undefin
     return undefined
   }
   const key = outletKey(ref)
-  const only = hostsOnOutlet(draft.state, ref).find(
+  const poweredHost = hostsOnOutlet(draft.state, ref).find(
     ({ levels }) => levels[0]?.length === 1 && outletKey(levels[0][0] as DeviceRef) === key,
   )
-  return only?.name ?? `${OUTLET_PREFIX}${key}`
+  return poweredHost?.name ?? `${OUTLET_PREFIX}${key}`
 }
 
 /**
@@ -98,35 +98,38 @@ function resolveSwitchTarget(draft: Draft, order: SwitchOrder): string | undefin
  * been read yet.
  */
 function hasOutlet(draft: Draft, ref: DeviceRef): boolean {
-  const seen = draft.state.devicesNow[ref.device]?.readings
-  if (seen !== undefined && Object.keys(seen).length > 0) return seen[ref.outlet] !== undefined
-  return outletOf(draft.state, ref) !== undefined
+  const readings = draft.state.devicesNow[ref.device]?.readings
+  if (readings !== undefined && Object.keys(readings).length > 0) return readings[ref.outlet] !== undefined
+  return findOutletPolicy(draft.state, ref) !== undefined
 }
 
 /** Two power operations must never share an outlet. */
 function outletBusyMessage(draft: Draft, target: string): string | undefined {
-  const keys = outletKeysOf(draft, target)
+  const keys = getTargetOutletKeys(draft, target)
   const other = Object.values(draft.state.operations).find(
     (operation) => operation.target !== target && operation.outlets.some(({ ref }) => keys.has(outletKey(ref))),
   )
   return other === undefined ? undefined : `A power operation on ${other.target} is already using the same outlet.`
 }
 
-function refusalsOf(draft: Draft, order: SwitchOrder, target: string): Hold<GuardCode>[] {
-  const subject = hostPolicyOfTarget(draft.state, target)
-  if (subject === undefined) return []
-  const live = operationOnTarget(draft.state, target)
-  return refusalsFor(draft.state, subject, 'operator', draft.now).filter(({ code }) => {
+function listSwitchRefusals(draft: Draft, order: SwitchOrder, target: string): Hold<GuardCode>[] {
+  const hostPolicy = resolveTargetPolicy(draft.state, target)
+  if (hostPolicy === undefined) return []
+  const runningOperation = findTargetOperation(draft.state, target)
+  return listPowerCutHolds(draft.state, hostPolicy, 'operator', draft.now).filter(({ code }) => {
     if (code === 'protected-outlet') return !order.protected
     // A request to turn a host off replaces a power cycle that is running on that host, but a request for a second
     // cycle has to wait.
-    return code !== 'cycle-in-flight' || live === undefined || order.goal !== 'off'
+    return code !== 'cycle-in-flight' || runningOperation === undefined || order.goal !== 'off'
   })
 }
 
 function isTurnedOffByWatchdog({ state }: Draft, target: string): boolean {
-  const subject = hostPolicyOfTarget(state, target)
-  return operationOnTarget(state, target) !== undefined || (subject !== undefined && offOnPurpose(state, subject))
+  const hostPolicy = resolveTargetPolicy(state, target)
+  return (
+    findTargetOperation(state, target) !== undefined ||
+    (hostPolicy !== undefined && isKeptOffOnRequest(state, hostPolicy))
+  )
 }
 
 /**
@@ -136,43 +139,43 @@ function isTurnedOffByWatchdog({ state }: Draft, target: string): boolean {
  */
 function isDownWithPower(draft: Draft, host: HostPolicy): boolean {
   const { state, now } = draft
-  const seen = state.hostsNow[host.name]
-  if (seen === undefined || isTurnedOffByWatchdog(draft, host.name)) return false
+  const liveState = state.hostsNow[host.name]
+  if (liveState === undefined || isTurnedOffByWatchdog(draft, host.name)) return false
   if (requestsForTarget(state, host.name).some(({ goal }) => goal === 'off')) return false
-  const isShutDown = feedsOf(state).peers[host.cluster]?.cleanStops[host.name]?.kind === 'shut-down'
-  if (seen.verdict !== 'down' && !(isShutDown && seen.failures > 0)) return false
+  const isShutDown = getClusterFeeds(state).peers[host.cluster]?.cleanStops[host.name]?.kind === 'shut-down'
+  if (liveState.verdict !== 'down' && !(isShutDown && liveState.failures > 0)) return false
   // If the BMC or an outlet reports that the machine is off, an ON command can start it.
-  if (allOutlets(host).some((ref) => state.outlets[outletKey(ref)]?.manuallyOffSince !== undefined)) return false
+  if (listHostOutlets(host).some((ref) => state.outlets[outletKey(ref)]?.manuallyOffSince !== undefined)) return false
   const { intervalMs, deviceCheckMs } = state.policy
   return (host.levels[0] ?? []).every(({ device, outlet }) => {
     const { reachable, identityOk, readings } = state.devicesNow[device] ?? {}
     const reading = readings?.[outlet]
     if (reachable !== true || identityOk === false || reading?.state !== 'on') return false
     if (elapsedMs(reading.at, now) > 2 * deviceCheckMs) return false
-    return isShutDown || seen.lastLifeAt === undefined || elapsedMs(seen.lastLifeAt, reading.at) > intervalMs
+    return isShutDown || liveState.lastLifeAt === undefined || elapsedMs(liveState.lastLifeAt, reading.at) > intervalMs
   })
 }
 
 /** Starts a host whose outlets are already on. Its power is never cut without an explicit request. */
 function startPoweredHost(draft: Draft, order: SwitchOrder, host: HostPolicy): void {
   const { name } = host
-  if (wakeOnLanOf(draft.state.policy, host) !== undefined) {
-    draft.putRecord(name, { bootGraceUntil: later(draft.now, host.bootGraceMs) })
+  if (resolveWakeOnLan(draft.state.policy, host) !== undefined) {
+    draft.updateHostRecord(name, { bootGraceUntil: addMs(draft.now, host.bootGraceMs) })
     return wakeHostOnRequest(draft, order, host)
   }
-  const grace = draft.state.hosts[name]?.bootGraceUntil
-  const booting =
-    grace === undefined || reached(grace, draft.now)
+  const graceUntil = draft.state.hosts[name]?.bootGraceUntil
+  const bootingNote =
+    graceUntil === undefined || isReached(graceUntil, draft.now)
       ? ''
       : ' It was switched on a short while ago and may still be booting.'
-  const sentence = `${name} is not responding, but its power is already on and it has no wakeOnLan setting.${booting} To start it, power-cycle it: proxmox-watchdog outlets cycle ${name}.`
+  const sentence = `${name} is not responding, but its power is already on and it has no wakeOnLan setting.${bootingNote} To start it, power-cycle it: proxmox-watchdog outlets cycle ${name}.`
   refuseOperatorRequest(draft, order, 'needs-cycle', sentence, name)
 }
 
 /** Wakes a host that has no power device, or whose power is already on. */
 function wakeHostOnRequest(draft: Draft, order: SwitchOrder, host: HostPolicy): void {
   const { name } = host
-  if (wakeOnLanOf(draft.state.policy, host) === undefined) {
+  if (resolveWakeOnLan(draft.state.policy, host) === undefined) {
     return refuseOperatorRequest(
       draft,
       order,
@@ -190,7 +193,7 @@ function wakeHostOnRequest(draft: Draft, order: SwitchOrder, host: HostPolicy): 
 
 function turnOn(draft: Draft, order: SwitchOrder, target: string): void {
   endEarlierRequests(draft, target)
-  createOperatorRequest(draft, order, target, { goal: 'on', until: { at: later(draft.now, POWER_ON_REQUEST_TTL_MS) } })
+  createOperatorRequest(draft, order, target, { goal: 'on', until: { at: addMs(draft.now, POWER_ON_REQUEST_TTL_MS) } })
   respondToOperator(draft, true, 'turning-on', `${order.target} is being turned on.`)
 }
 
@@ -199,16 +202,17 @@ function turnOn(draft: Draft, order: SwitchOrder, target: string): void {
  * latest request applies.
  */
 function endEarlierRequests(draft: Draft, target: string): void {
-  const keys = outletKeysOf(draft, target)
+  const keys = getTargetOutletKeys(draft, target)
   for (const request of Object.values(draft.state.requests)) {
     if (request.purpose !== 'operator' || request.goal === 'hands-off') continue
-    const same = request.target === target || [...outletKeysOf(draft, request.target)].some((key) => keys.has(key))
-    if (same) endRequest(draft, request.id)
+    const overlaps =
+      request.target === target || [...getTargetOutletKeys(draft, request.target)].some((key) => keys.has(key))
+    if (overlaps) endRequest(draft, request.id)
   }
 }
 
-function outletKeysOf(draft: Draft, target: string): Set<string> {
-  return new Set((hostPolicyOfTarget(draft.state, target)?.levels.flat() ?? []).map(outletKey))
+function getTargetOutletKeys(draft: Draft, target: string): Set<string> {
+  return new Set((resolveTargetPolicy(draft.state, target)?.levels.flat() ?? []).map(outletKey))
 }
 
 function turnOff(draft: Draft, order: SwitchOrder, target: string): void {
@@ -221,16 +225,17 @@ function turnOff(draft: Draft, order: SwitchOrder, target: string): void {
       target,
     )
   }
-  const until = order.untilMs === 'release' ? 'release' : { at: later(draft.now, order.untilMs) }
+  const until = order.untilMs === 'release' ? 'release' : { at: addMs(draft.now, order.untilMs) }
   endEarlierRequests(draft, target)
   createOperatorRequest(draft, order, target, { goal: 'off', until })
-  const long = order.untilMs === 'release' ? 'until it is turned on by hand' : `for ${durationText(order.untilMs)}`
-  respondToOperator(draft, true, 'turning-off', `${order.target} is being turned off ${long}.`)
+  const durationPhrase =
+    order.untilMs === 'release' ? 'until it is turned on by hand' : `for ${formatDurationText(order.untilMs)}`
+  respondToOperator(draft, true, 'turning-off', `${order.target} is being turned off ${durationPhrase}.`)
 }
 
 function requestPowerCycle(draft: Draft, order: SwitchOrder, target: string): void {
   const verify = order.verify === true
-  if (verify && hostOf(draft.state, target) === undefined) {
+  if (verify && findHostPolicy(draft.state, target) === undefined) {
     return refuseOperatorRequest(
       draft,
       order,
@@ -241,7 +246,7 @@ function requestPowerCycle(draft: Draft, order: SwitchOrder, target: string): vo
   const holdMs = order.holdMs ?? (verify ? VERIFICATION_OFF_TIME_MS : undefined)
   createOperatorRequest(draft, order, target, {
     goal: 'cycle',
-    until: { at: later(draft.now, POWER_ON_REQUEST_TTL_MS) },
+    until: { at: addMs(draft.now, POWER_ON_REQUEST_TTL_MS) },
     holdMs,
     ...(verify ? { verifiesMapping: true } : {}),
   })
@@ -254,7 +259,7 @@ function createOperatorRequest(
   target: string,
   fields: Pick<PowerRequest, 'goal' | 'until'> & Partial<PowerRequest>,
 ): void {
-  makeRequest(draft, {
+  createRequest(draft, {
     target,
     purpose: 'operator',
     by: order.by,
@@ -264,7 +269,7 @@ function createOperatorRequest(
     ...fields,
   })
   // The operator's name is reported here, because the events of the power operation do not include it.
-  const what =
+  const action =
     order.goal === 'cycle' ? `a power cycle of ${order.target}` : `${order.target} to be turned ${order.goal}`
-  draft.report('claim-made', `${order.by} asked for ${what}: ${asClause(order.reason)}.`, { host: target })
+  draft.report('claim-made', `${order.by} asked for ${action}: ${asClause(order.reason)}.`, { host: target })
 }

@@ -1,6 +1,6 @@
 import type { AlertUpdate, Incident } from '../alert-catalog/types.ts'
-import { conditionOf } from '../alerts/own/conditions.ts'
-import { firingUpdate, resolvedUpdate } from '../alerts/own/update.ts'
+import { buildFiringUpdate, buildResolvedUpdate } from '../alerts/own/build-update.ts'
+import { findAlertCondition } from '../alerts/own/conditions.ts'
 import type { State } from '../state/types.ts'
 import { LOCAL_ALERTS } from './rows.ts'
 
@@ -9,7 +9,7 @@ import { LOCAL_ALERTS } from './rows.ts'
 /** Reports whether the leader decides when this incident ends. */
 export function isIncidentOwnedByLeader({ source, labels }: Pick<Incident, 'source' | 'labels'>): boolean {
   const { alertname = '' } = labels
-  return source === 'own' && conditionOf(alertname) !== undefined && !LOCAL_ALERTS.has(alertname)
+  return source === 'own' && findAlertCondition(alertname) !== undefined && !LOCAL_ALERTS.has(alertname)
 }
 
 function firingSharedAlerts({ alerts }: State) {
@@ -22,12 +22,12 @@ function firingSharedAlerts({ alerts }: State) {
  * Returns the firing alerts that a new leader raises again, because the former leader may have died before notifying
  * anyone.
  */
-export function inheritedAlerts(state: State, open: readonly Incident[]): AlertUpdate[] {
-  const known = new Set(open.filter(isIncidentOwnedByLeader).map(({ fingerprint }) => fingerprint))
+export function raiseInheritedAlerts(state: State, openIncidents: readonly Incident[]): AlertUpdate[] {
+  const openFingerprints = new Set(openIncidents.filter(isIncidentOwnedByLeader).map(({ fingerprint }) => fingerprint))
   return firingSharedAlerts(state)
-    .filter(({ fired }) => !known.has(fired.fingerprint))
+    .filter(({ fired }) => !openFingerprints.has(fired.fingerprint))
     .map(({ fired, raised }) =>
-      firingUpdate(
+      buildFiringUpdate(
         fired,
         `${raised?.sentence ?? ''} This alert was already firing when this instance became the leader.`.trim(),
       ),
@@ -35,12 +35,12 @@ export function inheritedAlerts(state: State, open: readonly Incident[]): AlertU
 }
 
 /** Returns resolutions for the incidents that this instance raised and that no longer fire on the leader. */
-export function endedAlerts(state: State, open: readonly Incident[], nowMs: number): AlertUpdate[] {
-  const holds = new Set(firingSharedAlerts(state).map(({ fired }) => fired.fingerprint))
-  return open
-    .filter((incident) => isIncidentOwnedByLeader(incident) && !holds.has(incident.fingerprint))
+export function resolveEndedAlerts(state: State, openIncidents: readonly Incident[], nowMs: number): AlertUpdate[] {
+  const firingFingerprints = new Set(firingSharedAlerts(state).map(({ fired }) => fired.fingerprint))
+  return openIncidents
+    .filter((incident) => isIncidentOwnedByLeader(incident) && !firingFingerprints.has(incident.fingerprint))
     .map((incident) =>
-      resolvedUpdate(
+      buildResolvedUpdate(
         { ...incident, summary: incident.annotations.summary ?? '' },
         'The leader instance no longer reports this alert.',
         nowMs,

@@ -61,8 +61,8 @@ export type ProbeReportRecord = { readonly round: number; readonly hosts: Shared
 
 function parseTypedRecord(text: string | undefined, types: Readonly<Record<string, string>>) {
   const value = text === undefined ? undefined : parseJsonObject(text)
-  const fits = Object.entries(types).every(([field, type]) => type.split('|').includes(typeof value?.[field]))
-  return fits ? value : undefined
+  const isValid = Object.entries(types).every(([field, type]) => type.split('|').includes(typeof value?.[field]))
+  return isValid ? value : undefined
 }
 
 export function parseLeader(text: string | undefined): Leader | undefined {
@@ -70,15 +70,15 @@ export function parseLeader(text: string | undefined): Leader | undefined {
 }
 
 export function parseHead(text: string | undefined): HeadRecord | undefined {
-  const numbers = { count: 'number', rowsAt: 'number', sinceMs: 'number', pairMs: 'number', wallMs: 'number' }
-  const head = parseTypedRecord(text, { ...numbers, whole: 'boolean', by: 'string' })
+  const numberFields = { count: 'number', rowsAt: 'number', sinceMs: 'number', pairMs: 'number', wallMs: 'number' }
+  const head = parseTypedRecord(text, { ...numberFields, whole: 'boolean', by: 'string' })
   return head?.format === ETCD_FORMAT_VERSION ? (head as HeadRecord) : undefined
 }
 
 export function parseMember(text: string): Member | undefined {
-  const optional = { url: 'string|undefined', ahead: 'number|undefined' }
+  const optionalFields = { url: 'string|undefined', ahead: 'number|undefined' }
   const member = parseTypedRecord(text, {
-    ...optional,
+    ...optionalFields,
     name: 'string',
     version: 'string',
     observer: 'boolean',
@@ -93,13 +93,13 @@ export function parseReport(text: string | undefined): SharedVerdicts {
 }
 
 function isSharedVerdictEntry(entry: [string, unknown]): entry is [string, SharedVerdict] {
-  const [, seen] = entry
-  if (!isRecord(seen) || typeof seen.loss !== 'number' || typeof (seen.answerMs ?? 0) !== 'number') return false
-  return seen.verdict === 'up' || seen.verdict === 'wedged' || seen.verdict === 'down'
+  const [, value] = entry
+  if (!isRecord(value) || typeof value.loss !== 'number' || typeof (value.answerMs ?? 0) !== 'number') return false
+  return value.verdict === 'up' || value.verdict === 'wedged' || value.verdict === 'down'
 }
 
 /** Returns why this version must not use the keys under the prefix, or undefined if it may. */
-export function whyEtcdPrefixUnusable(entries: EtcdEntries): string | undefined {
+export function checkEtcdPrefix(entries: EtcdEntries): string | undefined {
   const head = entries.get(HEAD_KEY)
   const format = parseTypedRecord(head, { format: 'number' })?.format
   if (typeof format === 'number' && format > ETCD_FORMAT_VERSION) {

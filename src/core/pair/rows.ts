@@ -1,6 +1,6 @@
 import { isDurable } from '../state/apply.ts'
 import { fromStoredCollection, fromStoredRow, toStoredCollection, toStoredRow } from '../state/stored-names.ts'
-import { type Change, DURABLE_COLLECTION_NAMES, type DurableName, type State } from '../state/types.ts'
+import { type Change, DURABLE_COLLECTION_NAMES, type DurableCollectionName, type State } from '../state/types.ts'
 import { type EtcdEntries, ROWS_KEY_PREFIX } from './records.ts'
 
 /** Alerts that concern a single instance. Each instance raises its own, and their rows are not replicated. */
@@ -25,10 +25,10 @@ const MAX_BATCH_CHARACTERS = 400_000
 
 /** Rows in their stored form, indexed by their etcd keys. */
 export type RowsByEtcdKey = ReadonlyMap<string, unknown>
-export type RowCheck = (collection: DurableName, value: unknown) => string | undefined
+export type RowValidator = (collection: DurableCollectionName, value: unknown) => string | undefined
 
 /** The collections that are stored under a different name in etcd, for compatibility with released versions. */
-const ETCD_FOLDER_BY_COLLECTION: ReadonlyMap<string, string> = new Map<DurableName, string>([
+const ETCD_FOLDER_BY_COLLECTION: ReadonlyMap<string, string> = new Map<DurableCollectionName, string>([
   ['disarms', 'node-watchdog'],
   ['guestRecords', 'guest'],
 ])
@@ -75,18 +75,18 @@ export function sharedRows(state: State): RowsByEtcdKey {
 export function diffAgainstEtcdRows(
   state: State,
   entries: EtcdEntries,
-  before: EtcdEntries,
+  previousEntries: EtcdEntries,
   decode: (text: string) => unknown,
-  troubleWith: RowCheck,
+  validateRow: RowValidator,
 ): { readonly changes: Change[]; readonly unreadable: string[] } {
   const changes = [...sharedRows(state).keys()]
     .filter((path) => !entries.has(path))
     .map((path) => changeFromEtcdEntry(path, undefined))
   const unreadable: string[] = []
   for (const [path, text] of entries) {
-    if (before.get(path) === text || !isSharedKey(path)) continue
+    if (previousEntries.get(path) === text || !isSharedKey(path)) continue
     const change = changeFromEtcdEntry(path, decode(text))
-    if (troubleWith(change.collection as DurableName, change.value) === undefined) changes.push(change)
+    if (validateRow(change.collection as DurableCollectionName, change.value) === undefined) changes.push(change)
     else unreadable.push(path)
   }
   return { changes, unreadable }
@@ -96,18 +96,18 @@ export function diffAgainstEtcdRows(
  * Orders the writes, because a leader may die between two transactions. IDs are reserved first and power operations go
  * last: an operation must not begin before its cycle is counted, or end before the host's boot deadline is stored.
  */
-function writePriorityOf(path: string): number {
+function getWritePriority(path: string): number {
   if (path.startsWith(rowKey('meta', ''))) return 0
   return path.startsWith(rowKey('operations', '')) || path.startsWith(rowKey('commands', '')) ? 2 : 1
 }
 
 /** Selects the pending rows for the next transaction. An undefined value deletes its row. */
-export function nextBatch(waiting: ReadonlyMap<string, string | undefined>): [string, string | undefined][] {
+export function nextBatch(pendingRows: ReadonlyMap<string, string | undefined>): [string, string | undefined][] {
   const batch: [string, string | undefined][] = []
   let characters = 0
-  for (const rank of [0, 1, 2]) {
-    for (const [path, text] of waiting) {
-      if (writePriorityOf(path) !== rank) continue
+  for (const priority of [0, 1, 2]) {
+    for (const [path, text] of pendingRows) {
+      if (getWritePriority(path) !== priority) continue
       characters += path.length + (text?.length ?? 0)
       if (batch.length === MAX_BATCH_ROWS || (batch.length > 0 && characters > MAX_BATCH_CHARACTERS)) return batch
       batch.push([path, text])

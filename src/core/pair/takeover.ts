@@ -1,6 +1,7 @@
-import { slowestCommandMsOf, updateOutletProgress } from '../operations/command.ts'
-import { list } from '../phrase.ts'
+import { formatList } from '../format.ts'
+import { getSlowestCommandMs, updateOutletProgress } from '../operations/command.ts'
 import type { Draft } from '../state/draft.ts'
+import { elapsedSinceMs } from '../state/elapsed.ts'
 import {
   OFF_SEND_DEADLINE_MS,
   OPERATION_NAMES,
@@ -8,13 +9,12 @@ import {
   outletKey,
   type PowerOperation,
 } from '../state/features/power.ts'
-import { metaOf } from '../state/initial.ts'
-import { sinceMs } from '../state/since.ts'
+import { getMeta } from '../state/initial.ts'
 import type { State, Takeover } from '../state/types.ts'
-import { type At, later, reached } from '../time.ts'
+import { addMs, type Instant, isReached } from '../time.ts'
 
 /** The number of takeovers that counts as flapping: one more than a rolling restart of three instances can cause. */
-export const FLAPPING_TAKEOVERS = 4
+export const FLAPPING_TAKEOVER_COUNT = 4
 export const FLAPPING_WINDOW_MS = 1_800_000
 
 /**
@@ -22,27 +22,28 @@ export const FLAPPING_WINDOW_MS = 1_800_000
  * operations are resumed.
  */
 export function recordTakeover(draft: Draft, { name, from, leaseMs }: Takeover): void {
-  const { inheritedPowerOns = {}, takeovers = [] } = metaOf(draft.state)
-  const debts = Object.fromEntries(
-    Object.entries(inheritedPowerOns).filter(([, { until }]) => !reached(until, draft.now)),
+  const { inheritedPowerOns = {}, takeovers = [] } = getMeta(draft.state)
+  const pendingRestores = Object.fromEntries(
+    Object.entries(inheritedPowerOns).filter(([, { until }]) => !isReached(until, draft.now)),
   )
-  for (const { operation, leg } of outletsPossiblyOff(draft.state)) {
-    const heldMs = leg.offConfirmedAt === undefined ? 0 : sinceMs(draft.state, leg.offConfirmedAt, draft.now)
+  for (const { operation, leg: outlet } of outletsPossiblyOff(draft.state)) {
+    const offElapsedMs =
+      outlet.offConfirmedAt === undefined ? 0 : elapsedSinceMs(draft.state, outlet.offConfirmedAt, draft.now)
     // The former leader needs one lease period to notice that it has lost leadership, and then the time for two
     // commands: one to read the outlet and one to switch it.
-    const leftMs = Math.max(0, operation.holdMs - heldMs) + leaseMs + 2 * slowestCommandMsOf(draft, leg)
-    debts[outletKey(leg.ref)] = { operation: operation.id, until: later(draft.now, leftMs) }
+    const remainingMs = Math.max(0, operation.holdMs - offElapsedMs) + leaseMs + 2 * getSlowestCommandMs(draft, outlet)
+    pendingRestores[outletKey(outlet.ref)] = { operation: operation.id, until: addMs(draft.now, remainingMs) }
   }
-  draft.putMeta({
-    inheritedPowerOns: debts,
-    takeovers: from === undefined ? [] : [...takeovers, draft.now].slice(-FLAPPING_TAKEOVERS),
+  draft.updateMeta({
+    inheritedPowerOns: pendingRestores,
+    takeovers: from === undefined ? [] : [...takeovers, draft.now].slice(-FLAPPING_TAKEOVER_COUNT),
   })
-  const open = Object.values(draft.state.operations).filter(({ phase }) => phase !== 'checking')
-  for (const { outlets } of open) for (const leg of outlets) forgetReading(draft, leg)
-  const names = list(open.map(({ kind, target }) => `the ${OPERATION_NAMES[kind]} of ${target}`))
-  const carries = open.length === 0 ? '' : ` It is resuming ${names}.`
-  if (from === undefined || from === name) draft.report('pair-leading', `${name} is now the leader.${carries}`)
-  else draft.report('pair-failover', `${name} has taken over from ${from}.${carries}`)
+  const runningOperations = Object.values(draft.state.operations).filter(({ phase }) => phase !== 'checking')
+  for (const { outlets } of runningOperations) for (const outlet of outlets) discardReading(draft, outlet)
+  const names = formatList(runningOperations.map(({ kind, target }) => `the ${OPERATION_NAMES[kind]} of ${target}`))
+  const resumeNote = runningOperations.length === 0 ? '' : ` It is resuming ${names}.`
+  if (from === undefined || from === name) draft.report('pair-leading', `${name} is now the leader.${resumeNote}`)
+  else draft.report('pair-failover', `${name} has taken over from ${from}.${resumeNote}`)
 }
 
 /** Returns the outlets that a running power cycle may have turned off. */
@@ -50,7 +51,9 @@ export function outletsPossiblyOff(state: State): { operation: PowerOperation; l
   return Object.values(state.operations)
     .filter(({ kind }) => kind === 'cycle')
     .flatMap((operation) =>
-      operation.outlets.filter((leg) => leg.offCommittedAt !== undefined).map((leg) => ({ operation, leg })),
+      operation.outlets
+        .filter((outlet) => outlet.offCommittedAt !== undefined)
+        .map((outlet) => ({ operation, leg: outlet })),
     )
 }
 
@@ -58,7 +61,7 @@ export function outletsPossiblyOff(state: State): { operation: PowerOperation; l
  * Discards an outlet's reading. A reading from before the former leader turned the outlet off would wrongly suggest
  * that the outlet is on again.
  */
-function forgetReading(draft: Draft, { ref }: OutletProgress): void {
+function discardReading(draft: Draft, { ref }: OutletProgress): void {
   const device = draft.state.devicesNow[ref.device]
   if (device === undefined) return
   const { [ref.outlet]: _stale, ...readings } = device.readings
@@ -70,16 +73,16 @@ function forgetReading(draft: Draft, { ref }: OutletProgress): void {
  * send the last command that it committed to etcd.
  */
 export function extendPendingOffDeadlines(draft: Draft): void {
-  const leavesMs = draft.state.policy.offLeavesWithinMs ?? OFF_SEND_DEADLINE_MS
+  const sendDeadlineMs = draft.state.policy.offLeavesWithinMs ?? OFF_SEND_DEADLINE_MS
   for (const { id, outlets } of Object.values(draft.state.operations)) {
     for (const [index, { offMayLandUntil }] of outlets.entries()) {
       if (offMayLandUntil !== undefined)
-        updateOutletProgress(draft, id, index, { offMayLandUntil: later(offMayLandUntil, leavesMs) })
+        updateOutletProgress(draft, id, index, { offMayLandUntil: addMs(offMayLandUntil, sendDeadlineMs) })
     }
   }
 }
 
-export function isFlapping(state: State, now: At): boolean {
-  const { takeovers = [] } = metaOf(state)
-  return takeovers.filter((at) => sinceMs(state, at, now) < FLAPPING_WINDOW_MS).length >= FLAPPING_TAKEOVERS
+export function isFlapping(state: State, now: Instant): boolean {
+  const { takeovers = [] } = getMeta(state)
+  return takeovers.filter((at) => elapsedSinceMs(state, at, now) < FLAPPING_WINDOW_MS).length >= FLAPPING_TAKEOVER_COUNT
 }

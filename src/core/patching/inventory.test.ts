@@ -1,6 +1,6 @@
 import { expect, test } from 'vitest'
 import type { GuestModel } from '../cluster/model-types.ts'
-import { inventoryOf, isPossiblyBeingPatched } from './inventory.ts'
+import { buildInventory, isPossiblyBeingPatched } from './inventory.ts'
 import type { PatchRun } from './run.ts'
 
 test.each([
@@ -19,7 +19,7 @@ test.each([
     addresses: [],
     ostype,
   }
-  const [host] = inventoryOf([{ cluster: 'main', guests: [guest as GuestModel] }], [])
+  const [host] = buildInventory([{ cluster: 'main', guests: [guest as GuestModel] }], [])
   expect(host?.vars.proxmox_unpatchable).toBe(reason)
 })
 

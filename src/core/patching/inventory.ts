@@ -1,5 +1,5 @@
-import { isWatchdogGuest } from '../cluster/feeds.ts'
 import type { ClusterModel, GuestModel } from '../cluster/model-types.ts'
+import { isWatchdogGuest } from '../cluster/peer-view.ts'
 import type { PatchRun } from './run.ts'
 
 export type InventoryHost = {
@@ -18,30 +18,36 @@ const DOCKER_BRIDGE_ADDRESS = /^172\.(?:1[7-9]|2\d|3[01])\.0\.1$/
 const UNPATCHABLE_OS_TYPE = /^(?:alpine|archlinux|centos|devuan|fedora|gentoo|nixos|opensuse|solaris|w\w+)$/
 
 /** Returns the guests as Ansible hosts in patching order: canaries first, and the guest that runs the watchdog last. */
-export function inventoryOf(
+export function buildInventory(
   clusters: readonly Pick<ClusterModel, 'cluster' | 'guests'>[],
   ownAddresses: readonly string[],
 ): InventoryHost[] {
-  const all = clusters.flatMap(({ cluster, guests }) =>
-    guests.filter(({ template }) => !template).map((guest) => ({ cluster, guest, groups: groupsOf(cluster, guest) })),
+  const entries = clusters.flatMap(({ cluster, guests }) =>
+    guests
+      .filter(({ template }) => !template)
+      .map((guest) => ({ cluster, guest, groups: buildInventoryGroups(cluster, guest) })),
   )
   // Ansible patterns cannot distinguish a host from a group with the same name, and `localhost` is the control machine.
-  const reserved = ['', 'all', 'ungrouped', 'localhost', ...all.flatMap(({ groups }) => groups)]
-  const names = tally([...reserved, ...all.map(({ guest }) => sanitizeName(guest.name))])
-  const addresses = tally(all.flatMap(({ guest }) => (guest.running === false ? [] : guest.addresses)))
+  const reservedNames = ['', 'all', 'ungrouped', 'localhost', ...entries.flatMap(({ groups }) => groups)]
+  const nameCounts = countOccurrences([...reservedNames, ...entries.map(({ guest }) => sanitizeName(guest.name))])
+  const addressCounts = countOccurrences(
+    entries.flatMap(({ guest }) => (guest.running === false ? [] : guest.addresses)),
+  )
   const rank = (guest: GuestModel) => (runsWatchdog(guest, ownAddresses) ? 2 : hasTag(guest, 'canary') ? 0 : 1)
-  return all
+  return entries
     .toSorted((a, b) => rank(a.guest) - rank(b.guest) || a.guest.vmid - b.guest.vmid)
     .map(({ cluster, guest, groups }) => {
       const name = sanitizeName(guest.name)
       // Skip addresses that two guests share. Otherwise Ansible could take a snapshot of one guest and then patch the
       // other.
-      const own = guest.addresses.filter(
-        (each) => (addresses.get(each) ?? 0) <= Number(guest.running !== false) && !DOCKER_BRIDGE_ADDRESS.test(each),
+      const uniqueAddresses = guest.addresses.filter(
+        (candidate) =>
+          (addressCounts.get(candidate) ?? 0) <= Number(guest.running !== false) &&
+          !DOCKER_BRIDGE_ADDRESS.test(candidate),
       )
-      const address = own.find((each) => !each.includes(':')) ?? own[0]
+      const address = uniqueAddresses.find((candidate) => !candidate.includes(':')) ?? uniqueAddresses[0]
       return {
-        name: names.get(name) === 1 ? name : uniqueInventoryName(cluster, guest),
+        name: nameCounts.get(name) === 1 ? name : uniqueInventoryName(cluster, guest),
         groups,
         vars: {
           ...(address === undefined ? {} : { ansible_host: address }),
@@ -67,12 +73,12 @@ export function isPossiblyBeingPatched(
   guest: GuestModel,
   { cluster, guests }: Pick<ClusterModel, 'cluster' | 'guests'>,
 ): boolean {
-  const isNamed = (each: GuestModel, name: string) =>
-    name === sanitizeName(each.name) || name === uniqueInventoryName(cluster, each)
+  const matchesName = (candidate: GuestModel, name: string) =>
+    name === sanitizeName(candidate.name) || name === uniqueInventoryName(cluster, candidate)
   return runs
     .flatMap((run) => (run.state === 'running' ? run.guests : []))
     .filter(({ state }) => state === 'running')
-    .some(({ name }) => isNamed(guest, name) || !guests.some((each) => isNamed(each, name)))
+    .some(({ name }) => matchesName(guest, name) || !guests.some((candidate) => matchesName(candidate, name)))
 }
 
 function uniqueInventoryName(cluster: string, { name, type, vmid }: GuestModel): string {
@@ -87,10 +93,10 @@ export function runsWatchdog(guest: GuestModel, ownAddresses: readonly string[])
 }
 
 export function hasTag({ tags }: GuestModel, tag: 'canary' | 'docker' | 'no-patch' | 'auto-rollback'): boolean {
-  return tags.some((each) => each.toLowerCase() === tag)
+  return tags.some((guestTag) => guestTag.toLowerCase() === tag)
 }
 
-function groupsOf(cluster: string, guest: GuestModel): string[] {
+function buildInventoryGroups(cluster: string, guest: GuestModel): string[] {
   const { type, node, tags, frozen } = guest
   const running = guest.running && frozen === undefined
   const groups = [`cluster_${cluster}`, `node_${node}`, `kind_${type}`, ...tags.map((tag) => `tag_${tag}`)]
@@ -109,7 +115,7 @@ function sanitizeName(text: string): string {
   return text.replaceAll(/^-|[^\w.+-]/g, '_')
 }
 
-function tally(values: readonly string[]): Map<string, number> {
+function countOccurrences(values: readonly string[]): Map<string, number> {
   const counts = new Map<string, number>()
   for (const value of values) counts.set(value, (counts.get(value) ?? 0) + 1)
   return counts

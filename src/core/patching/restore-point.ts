@@ -1,8 +1,8 @@
 import type { GuestModel } from '../cluster/model-types.ts'
-import { durationText } from '../phrase.ts'
+import { shellQuote } from '../escape.ts'
+import { formatDurationText } from '../format.ts'
 import type { Result } from '../result.ts'
-import type { At } from '../time.ts'
-import { shellWord } from '../visible.ts'
+import type { Instant } from '../time.ts'
 
 export type GuestSnapshot = { readonly name: string; readonly description: string }
 /** A backup of a guest. Only backups on a Proxmox Backup Server can be verified. */
@@ -28,7 +28,11 @@ export function patchingSnapshotNames(snapshots: readonly GuestSnapshot[]): stri
 }
 
 /** Returns the newest backup that is verified and recent enough, or explains why there is none. */
-export function usableBackup(backups: readonly StoredBackup[], maxAgeMs: number, now: At): Result<{ volume: string }> {
+export function findUsableBackup(
+  backups: readonly StoredBackup[],
+  maxAgeMs: number,
+  now: Instant,
+): Result<{ volume: string }> {
   if (backups.length === 0) {
     return {
       ok: false,
@@ -42,7 +46,7 @@ export function usableBackup(backups: readonly StoredBackup[], maxAgeMs: number,
   if (ageMs <= maxAgeMs) return { ok: true, volume: newest.volume }
   return {
     ok: false,
-    sentence: `Its newest verified backup is ${durationText(ageMs)} old, and the limit is ${durationText(maxAgeMs)}.`,
+    sentence: `Its newest verified backup is ${formatDurationText(ageMs)} old, and the limit is ${formatDurationText(maxAgeMs)}.`,
   }
 }
 
@@ -53,7 +57,7 @@ export function rollbackCommand({ type, vmid }: GuestModel, snapshot: string): s
 
 /** Returns the restore command, to be run as root on the guest's node. Without `--storage`, pct restores to `local`. */
 export function restoreCommand({ type, vmid, needs }: GuestModel, volume: string): string {
-  const archive = /^[\w./:-]+$/.test(volume) ? volume : shellWord(volume)
+  const archive = /^[\w./:-]+$/.test(volume) ? volume : shellQuote(volume)
   if (type === 'qemu') return `qm stop ${vmid} && qmrestore ${archive} ${vmid} --force 1 && qm start ${vmid}`
   const storage = needs?.length === 1 ? needs[0] : 'STORAGE'
   return `pct stop ${vmid} && pct restore ${vmid} ${archive} --force 1 --storage ${storage} && pct start ${vmid}`

@@ -1,5 +1,5 @@
-import { count, durationText } from '../phrase.ts'
-import { type At, elapsedMs } from '../time.ts'
+import { formatCount, formatDurationText } from '../format.ts'
+import { elapsedMs, type Instant } from '../time.ts'
 
 export const PATCH_STATES = [
   'waiting',
@@ -42,24 +42,24 @@ export type PatchRun = {
   readonly id: string
   readonly playbook?: string
   readonly state: 'running' | 'succeeded' | 'failed'
-  readonly startedAt: At
-  readonly reportedAt: At
+  readonly startedAt: Instant
+  readonly reportedAt: Instant
   readonly guests: readonly PatchedGuest[]
   readonly error?: string
 }
 
-export function applyPatchReport(run: PatchRun | undefined, report: PatchReport, now: At): PatchRun {
+export function applyPatchReport(run: PatchRun | undefined, report: PatchReport, now: Instant): PatchRun {
   const guests = [...new Map([...(run?.guests ?? []), ...report.guests].map((guest) => [guest.name, guest])).values()]
-  const known = {
+  const base = {
     id: report.run,
     playbook: run?.playbook ?? report.playbook,
     startedAt: run?.startedAt ?? now,
     reportedAt: now,
   }
-  if (report.ended !== true) return { ...known, state: 'running', guests }
+  if (report.ended !== true) return { ...base, state: 'running', guests }
   const { error } = report
   return {
-    ...known,
+    ...base,
     error,
     state: error === undefined && guests.every(isDone) ? 'succeeded' : 'failed',
     guests: guests.map((guest) => (guest.state === 'running' ? { ...guest, state: 'unknown' } : guest)),
@@ -72,30 +72,30 @@ const MAX_LISTED_GUESTS = 10
 const MAX_DETAILED_FAILURES = 3
 
 /** Describes the progress of a run. For a finished run, this is the text of its only notification. */
-export function summaryOf({ state, guests, error, startedAt, reportedAt }: PatchRun): string {
-  const progress = `${guests.filter(isDone).length} of ${count(guests.length, 'guest')}`
+export function summarizePatchRun({ state, guests, error, startedAt, reportedAt }: PatchRun): string {
+  const progress = `${guests.filter(isDone).length} of ${formatCount(guests.length, 'guest')}`
   if (state === 'running') return `Guest patching is running: ${progress} done.`
-  const named = (label: string, fits: (guest: PatchedGuest) => boolean) => {
+  const formatGuestList = (label: string, predicate: (guest: PatchedGuest) => boolean) => {
     const names = guests
-      .filter(fits)
+      .filter(predicate)
       .map(({ name, skipped }) => (skipped === undefined ? name : `${name} (${skipped})`))
-    const more = names.length > MAX_LISTED_GUESTS ? ` and ${names.length - MAX_LISTED_GUESTS} more` : ''
-    return names.length === 0 ? undefined : `${label}: ${names.slice(0, MAX_LISTED_GUESTS).join(', ')}${more}.`
+    const moreSuffix = names.length > MAX_LISTED_GUESTS ? ` and ${names.length - MAX_LISTED_GUESTS} more` : ''
+    return names.length === 0 ? undefined : `${label}: ${names.slice(0, MAX_LISTED_GUESTS).join(', ')}${moreSuffix}.`
   }
-  const troubled = guests.filter((guest) => !isDone(guest) && guest.state !== 'waiting')
+  const failedGuests = guests.filter((guest) => !isDone(guest) && guest.state !== 'waiting')
   return [
     state === 'succeeded'
-      ? `Guest patching finished: ${count(guests.length, 'guest')} checked in ${durationText(elapsedMs(startedAt, reportedAt))}.`
+      ? `Guest patching finished: ${formatCount(guests.length, 'guest')} checked in ${formatDurationText(elapsedMs(startedAt, reportedAt))}.`
       : `Guest patching stopped ${guests.length === 0 ? 'before its first guest' : `with ${progress} done`}.`,
     error,
-    ...troubled.slice(0, MAX_DETAILED_FAILURES).map(describePatchFailure),
-    named('Also failed', (guest) => troubled.includes(guest, MAX_DETAILED_FAILURES)),
-    named('Updated', (guest) => guest.state === 'updated'),
-    named('Rebooted', (guest) => isDone(guest) && guest.reboot === 'done'),
-    named('Reboot due', (guest) => isDone(guest) && guest.reboot === 'due'),
-    named('Packages held back', ({ held = 0 }) => held > 0),
-    named('Skipped', (guest) => guest.state === 'skipped'),
-    named('Not touched', (guest) => guest.state === 'waiting'),
+    ...failedGuests.slice(0, MAX_DETAILED_FAILURES).map(describePatchFailure),
+    formatGuestList('Also failed', (guest) => failedGuests.includes(guest, MAX_DETAILED_FAILURES)),
+    formatGuestList('Updated', (guest) => guest.state === 'updated'),
+    formatGuestList('Rebooted', (guest) => isDone(guest) && guest.reboot === 'done'),
+    formatGuestList('Reboot due', (guest) => isDone(guest) && guest.reboot === 'due'),
+    formatGuestList('Packages held back', ({ held = 0 }) => held > 0),
+    formatGuestList('Skipped', (guest) => guest.state === 'skipped'),
+    formatGuestList('Not touched', (guest) => guest.state === 'waiting'),
     state === 'failed' ? 'To continue, fix the cause and run patch-guests again.' : undefined,
   ]
     .filter((part) => part !== undefined)
@@ -103,10 +103,12 @@ export function summaryOf({ state, guests, error, startedAt, reportedAt }: Patch
 }
 
 function describePatchFailure({ name, state, step, error, wayBack }: PatchedGuest): string {
-  const at = step === undefined ? '' : ` at "${step}"`
-  const why = error === undefined ? '' : `: ${error.replace(/\.$/, '')}`
-  const what =
-    state === 'unknown' ? `${name} was interrupted${at}, and its state is unknown.` : `${name} failed${at}${why}.`
-  if (state === 'rolled-back') return `${what} It was rolled back to its snapshot.`
-  return wayBack === undefined ? what : `${what} ${wayBack}`
+  const stepSuffix = step === undefined ? '' : ` at "${step}"`
+  const errorSuffix = error === undefined ? '' : `: ${error.replace(/\.$/, '')}`
+  const message =
+    state === 'unknown'
+      ? `${name} was interrupted${stepSuffix}, and its state is unknown.`
+      : `${name} failed${stepSuffix}${errorSuffix}.`
+  if (state === 'rolled-back') return `${message} It was rolled back to its snapshot.`
+  return wayBack === undefined ? message : `${message} ${wayBack}`
 }

@@ -1,7 +1,7 @@
-import { count, list } from '../phrase.ts'
-import type { FailoverFacts } from './site.ts'
+import { formatCount, formatList } from '../format.ts'
+import type { FailoverFacts } from './failover-context.ts'
 
-export type CephOutlook = {
+export type CephPrediction = {
   readonly outcome: 'writable' | 'blocked' | 'unknown'
   /** A clause that explains the outcome. Undefined if Ceph stays writable. */
   readonly reason?: string
@@ -10,7 +10,7 @@ export type CephOutlook = {
 }
 
 /** Reports whether one of Ceph's health checks means that a daemon is down or that copies are missing. */
-export function isCephDegradedBy(check: string): boolean {
+export function isCephDegradedCheck(check: string): boolean {
   return /^(?:OSD_DOWN|OSD_HOST_DOWN|MON_DOWN|PG_DEGRADED|PG_AVAILABILITY)\b/.test(check)
 }
 
@@ -19,33 +19,39 @@ export function isCephDegradedBy(check: string): boolean {
  * pool needs `min_size` copies. The default rule puts each copy on a different host, so the prediction assumes that
  * some data loses one copy for every missing host. Returns undefined if the cluster has no Ceph.
  */
-export function cephWithout({ model, settings, ceph: layout }: FailoverFacts, node: string): CephOutlook | undefined {
+export function predictCephAfterNodeLoss(
+  { model, settings, ceph: layout }: FailoverFacts,
+  node: string,
+): CephPrediction | undefined {
   const isInUse = [...(settings?.storages.values() ?? [])].some(({ cephPool }) => cephPool !== undefined)
   if (model.ceph === undefined && !isInUse) return undefined
   if (layout === undefined || model.ceph?.fresh !== true) {
     return { outcome: 'unknown', reason: 'the Ceph monitors, OSDs and pools have not been queried' }
   }
   const { monitors, osds, pools } = layout
-  const gone = new Set([node, ...model.nodes.filter(({ online }) => online === false).map(({ name }) => name)])
-  const left = monitors.filter(({ host, inQuorum }) => inQuorum && !gone.has(host)).length
-  if (left * 2 <= monitors.length) {
-    return { outcome: 'blocked', reason: `only ${left} of ${count(monitors.length, 'monitor')} would remain` }
+  const offlineNodes = new Set([node, ...model.nodes.filter(({ online }) => online === false).map(({ name }) => name)])
+  const remainingMonitors = monitors.filter(({ host, inQuorum }) => inQuorum && !offlineNodes.has(host)).length
+  if (remainingMonitors * 2 <= monitors.length) {
+    return {
+      outcome: 'blocked',
+      reason: `only ${remainingMonitors} of ${formatCount(monitors.length, 'monitor')} would remain`,
+    }
   }
   const hosts = new Set(osds.map(({ host }) => host))
-  const missing = new Set(osds.filter(({ host, up }) => !up || gone.has(host)).map(({ host }) => host))
-  const copiesOf = (size: number) => Math.max(0, Math.min(size, hosts.size) - missing.size)
-  const blocked = pools.filter(({ size, minSize }) => copiesOf(size) < minSize)
-  if (blocked.length > 0) {
-    const reasons = blocked.map(
+  const missingHosts = new Set(osds.filter(({ host, up }) => !up || offlineNodes.has(host)).map(({ host }) => host))
+  const countRemainingCopies = (size: number) => Math.max(0, Math.min(size, hosts.size) - missingHosts.size)
+  const blockedPools = pools.filter(({ size, minSize }) => countRemainingCopies(size) < minSize)
+  if (blockedPools.length > 0) {
+    const reasons = blockedPools.map(
       ({ name, size, minSize }) =>
-        `pool ${name} would have ${count(copiesOf(size), 'copy', 'copies')} but needs ${minSize}`,
+        `pool ${name} would have ${formatCount(countRemainingCopies(size), 'copy', 'copies')} but needs ${minSize}`,
     )
-    const outcome = blocked.every(({ hasCustomRule }) => hasCustomRule) ? 'unknown' : 'blocked'
-    return { outcome, reason: list(reasons), pools: blocked.map(({ name }) => name) }
+    const outcome = blockedPools.every(({ hasCustomRule }) => hasCustomRule) ? 'unknown' : 'blocked'
+    return { outcome, reason: formatList(reasons), pools: blockedPools.map(({ name }) => name) }
   }
   // Ceph's health is polled more often than its topology, and it also shows whether recovery is still in progress.
   const isAllUp = osds.every(({ up }) => up) && monitors.every(({ inQuorum }) => inQuorum)
-  const degradedChecks = model.ceph.value.checks.filter(isCephDegradedBy)
+  const degradedChecks = model.ceph.value.checks.filter(isCephDegradedCheck)
   if (isAllUp && degradedChecks.length > 0)
     return { outcome: 'unknown', reason: `Ceph is already degraded (${degradedChecks[0]})` }
   return { outcome: 'writable' }

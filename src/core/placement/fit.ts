@@ -1,16 +1,16 @@
 import type { ClusterModel } from '../cluster/model-types.ts'
-import { list } from '../phrase.ts'
+import { formatList } from '../format.ts'
 import type { UpdateNode } from '../state/features/update-observation.ts'
 
 // These functions check whether a node can host a guest. They are shared by rolling updates and failover prediction.
 
 export type PlacementNode = Pick<
   UpdateNode,
-  'node' | 'online' | 'inMaintenance' | 'stopping' | 'memoryBytes' | 'ownMemoryBytes' | 'storages'
+  'node' | 'online' | 'inMaintenance' | 'stopping' | 'memoryBytes' | 'overheadMemoryBytes' | 'storages'
 >
 
 /** Returns the status, memory and active storages of each node, in the order of `model.nodes`. */
-export function placementNodesOf({ nodes, guests, storages }: ClusterModel): PlacementNode[] {
+export function toPlacementNodes({ nodes, guests, storages }: ClusterModel): PlacementNode[] {
   const guestsByNode = Map.groupBy(guests, ({ node }) => node)
   const storagesByNode = Map.groupBy(storages, ({ node }) => node)
   return nodes.map(({ name, online, inMaintenance, stopping, row }) => {
@@ -22,7 +22,7 @@ export function placementNodesOf({ nodes, guests, storages }: ClusterModel): Pla
       inMaintenance,
       stopping: stopping !== undefined,
       memoryBytes: row?.memoryMaxBytes ?? 0,
-      ownMemoryBytes: Math.max(0, (row?.memoryBytes ?? 0) - guestBytes),
+      overheadMemoryBytes: Math.max(0, (row?.memoryBytes ?? 0) - guestBytes),
       storages: (storagesByNode.get(name) ?? []).filter(({ active }) => active === true),
     }
   })
@@ -37,17 +37,17 @@ export function acceptsGuests({ online, inMaintenance, stopping }: PlacementNode
  * node's running guests, not their current usage.
  */
 export function availableMemoryBytes(node: PlacementNode, guestBytes: number, maxPercent = 100): number {
-  return (node.memoryBytes * maxPercent) / 100 - node.ownMemoryBytes - guestBytes
+  return (node.memoryBytes * maxPercent) / 100 - node.overheadMemoryBytes - guestBytes
 }
 
 /** Describes which of the storages are not active on a node. The text is meant to follow the node's name. */
-export function storageShortage(storages: readonly string[], target: PlacementNode): string | undefined {
+export function describeStorageShortage(storages: readonly string[], target: PlacementNode): string | undefined {
   const missing = storages.filter((name) => !target.storages.some(({ storage }) => storage === name))
-  return missing.length === 0 ? undefined : `lacks storage ${list(missing)}`
+  return missing.length === 0 ? undefined : `lacks storage ${formatList(missing)}`
 }
 
 /** Describes how much memory a node lacks. The text is meant to follow the node's name. */
-export function memoryShortage(neededBytes: number, freeBytes: number): string | undefined {
+export function describeMemoryShortage(neededBytes: number, freeBytes: number): string | undefined {
   return freeBytes >= neededBytes
     ? undefined
     : `lacks ${Math.ceil((neededBytes - freeBytes) / 1024 ** 2)} MiB of memory`

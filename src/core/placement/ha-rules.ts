@@ -1,4 +1,4 @@
-import { flag, maybeNumber, type Row, rows, text } from '../loose.ts'
+import { asBoolean, asRows, asText, maybeNumber, type Row } from '../lenient-parse.ts'
 
 /** The constraints that limit which node HA can choose for a resource. */
 export type HaConstraints = {
@@ -8,12 +8,12 @@ export type HaConstraints = {
   readonly isStrict: boolean
   /** The resources that must run on the same node, and those that must not. */
   readonly together: readonly string[]
-  readonly apart: readonly string[]
+  readonly antiAffinitySids: readonly string[]
   /** The number of other nodes that HA tries after the resource has failed to start. */
   readonly maxRelocate: number
 }
 
-export const NO_CONSTRAINTS: HaConstraints = { isStrict: false, together: [], apart: [], maxRelocate: 1 }
+export const NO_CONSTRAINTS: HaConstraints = { isStrict: false, together: [], antiAffinitySids: [], maxRelocate: 1 }
 
 /** The responses of `GET /cluster/ha/resources`, `/cluster/ha/rules` and, before Proxmox VE 9, `/cluster/ha/groups`. */
 export type HaConfiguration = { readonly resources?: unknown; readonly rules?: unknown; readonly groups?: unknown }
@@ -24,33 +24,37 @@ export type HaConfiguration = { readonly resources?: unknown; readonly rules?: u
  * affinity rules keep together, directly or transitively, share their node affinity and their negative affinities.
  */
 export function compileHaRules({ resources, rules, groups }: HaConfiguration): ReadonlyMap<string, HaConstraints> {
-  const inForce = (rows(rules) ?? []).filter(({ disable, errors }) => !flag(disable) && errors === undefined)
-  const settings = new Map((rows(resources) ?? []).map((resource) => [text(resource.sid), resource]))
+  const activeRules = (asRows(rules) ?? []).filter(({ disable, errors }) => !asBoolean(disable) && errors === undefined)
+  const settings = new Map((asRows(resources) ?? []).map((resource) => [asText(resource.sid), resource]))
   const nodeRules = new Map<string, Row>()
   const affinityGroups = new Map<string, readonly string[]>()
-  const keptApart = new Map<string, readonly string[]>()
-  const affinityGroupOf = (sid: string) => affinityGroups.get(sid) ?? [sid]
-  for (const rule of inForce) {
-    const sids = text(rule.resources).split(',')
-    const merged = [...new Set(sids.flatMap(affinityGroupOf))]
+  const antiAffinities = new Map<string, readonly string[]>()
+  const getAffinityGroup = (sid: string) => affinityGroups.get(sid) ?? [sid]
+  for (const rule of activeRules) {
+    const sids = asText(rule.resources).split(',')
+    const merged = [...new Set(sids.flatMap(getAffinityGroup))]
     if (rule.nodes !== undefined) for (const sid of sids) nodeRules.set(sid, rule)
     else if (rule.affinity === 'positive') for (const sid of merged) affinityGroups.set(sid, merged)
     else
       for (const sid of sids)
-        keptApart.set(sid, [...(keptApart.get(sid) ?? []), ...sids.filter((each) => each !== sid)])
+        antiAffinities.set(sid, [...(antiAffinities.get(sid) ?? []), ...sids.filter((candidate) => candidate !== sid)])
   }
-  const groupsByName = new Map((rows(groups) ?? []).map((group) => [group.group, group]))
-  const nodeRuleOf = (sid: string) => nodeRules.get(sid) ?? groupsByName.get(settings.get(sid)?.group)
-  const all = new Set([...settings.keys(), ...nodeRules.keys(), ...affinityGroups.keys(), ...keptApart.keys()])
+  const groupsByName = new Map((asRows(groups) ?? []).map((group) => [group.group, group]))
+  const findNodeRule = (sid: string) => nodeRules.get(sid) ?? groupsByName.get(settings.get(sid)?.group)
+  const allSids = new Set([...settings.keys(), ...nodeRules.keys(), ...affinityGroups.keys(), ...antiAffinities.keys()])
   return new Map(
-    [...all].map((sid) => {
-      const affinityGroup = affinityGroupOf(sid)
-      const rule = affinityGroup.map(nodeRuleOf).find((each) => each !== undefined)
+    [...allSids].map((sid) => {
+      const affinityGroup = getAffinityGroup(sid)
+      const rule = affinityGroup.map(findNodeRule).find((candidate) => candidate !== undefined)
       const constraints: HaConstraints = {
-        priorities: rule && readPriorities(text(rule.nodes)),
-        isStrict: flag(rule?.strict ?? rule?.restricted),
-        together: affinityGroup.filter((each) => each !== sid),
-        apart: [...new Set(affinityGroup.flatMap((each) => keptApart.get(each) ?? []).flatMap(affinityGroupOf))],
+        priorities: rule && parsePriorities(asText(rule.nodes)),
+        isStrict: asBoolean(rule?.strict ?? rule?.restricted),
+        together: affinityGroup.filter((candidate) => candidate !== sid),
+        antiAffinitySids: [
+          ...new Set(
+            affinityGroup.flatMap((candidate) => antiAffinities.get(candidate) ?? []).flatMap(getAffinityGroup),
+          ),
+        ],
         maxRelocate: maybeNumber(settings.get(sid)?.max_relocate) ?? NO_CONSTRAINTS.maxRelocate,
       }
       return [sid, constraints]
@@ -59,21 +63,24 @@ export function compileHaRules({ resources, rules, groups }: HaConfiguration): R
 }
 
 /** Parses a node list such as `pve1:2,pve2`. */
-function readPriorities(nodes: string): ReadonlyMap<string, number> {
+function parsePriorities(nodes: string): ReadonlyMap<string, number> {
   const entries = nodes.split(',').map((entry) => entry.trim().split(':'))
   return new Map(entries.map(([node = '', priority]) => [node, maybeNumber(priority) ?? 0]))
 }
 
 /** Returns the nodes to which a strict rule or a restricted group confines a resource. */
-export function confinedNodesOf(constraints: HaConstraints | undefined): readonly string[] | undefined {
+export function getAllowedNodes(constraints: HaConstraints | undefined): readonly string[] | undefined {
   return constraints?.isStrict === true ? [...(constraints.priorities?.keys() ?? [])] : undefined
 }
 
 /** Returns the online nodes with the highest priority. HA does not consider other nodes, even after a failed start. */
-export function preferredNodes({ priorities, isStrict }: HaConstraints, online: readonly string[]): readonly string[] {
+export function selectPreferredNodes(
+  { priorities, isStrict }: HaConstraints,
+  online: readonly string[],
+): readonly string[] {
   if (priorities === undefined) return online
-  const named = online.filter((node) => priorities.has(node))
-  if (named.length === 0) return isStrict ? [] : online
-  const highest = Math.max(...named.map((node) => priorities.get(node) ?? 0))
-  return named.filter((node) => priorities.get(node) === highest)
+  const listedNodes = online.filter((node) => priorities.has(node))
+  if (listedNodes.length === 0) return isStrict ? [] : online
+  const highest = Math.max(...listedNodes.map((node) => priorities.get(node) ?? 0))
+  return listedNodes.filter((node) => priorities.get(node) === highest)
 }

@@ -1,19 +1,19 @@
 import type { GuardCode, Hold } from '../codes.ts'
 import { decide } from '../decide.ts'
-import { refusalsFor } from '../guards/evaluate.ts'
-import { durationText, list } from '../phrase.ts'
-import { hostOf, operationOnTarget } from '../power/arbiter.ts'
+import { formatDurationText, formatList } from '../format.ts'
+import { listPowerCutHolds } from '../guards/evaluate.ts'
+import { findHostPolicy, findTargetOperation } from '../power/arbiter.ts'
 import { cachedUnresponsiveHosts, type Explanation, explainHost } from '../recovery/explain.ts'
 import { describeAction } from '../state/features/cluster-actions.ts'
 import type { Verdict } from '../state/features/evidence.ts'
 import { type Command, outletKey } from '../state/features/power.ts'
 import type { Effect, Event, State } from '../state/types.ts'
-import { type At, elapsedMs } from '../time.ts'
-import type { Situation } from './situation.ts'
+import { elapsedMs, type Instant } from '../time.ts'
+import type { StateSnapshot } from './snapshot.ts'
 
 /** A preview of what the watchdog would do and why. It comes from the real decision code, but no effects are run. */
 export type Plan = {
-  readonly at: At
+  readonly at: Instant
   readonly mode: 'dry-run' | 'act'
   readonly hosts: readonly HostPlan[]
   /** The events that the next step would report. */
@@ -34,7 +34,7 @@ export type HostPlan = {
 }
 
 /** Runs one decision on a saved state, without changing or sending anything. */
-export function previewNextDecision({ state, at }: Situation): Plan {
+export function previewNextDecision({ state, at }: StateSnapshot): Plan {
   const decision = decide(state, { kind: 'wake' }, at)
   const againInMs = decision.wakeAt === undefined ? undefined : elapsedMs(at, decision.wakeAt)
   return {
@@ -47,17 +47,19 @@ export function previewNextDecision({ state, at }: Situation): Plan {
   }
 }
 
-function planHost(state: State, name: string, at: At): HostPlan {
+function planHost(state: State, name: string, at: Instant): HostPlan {
   const explanation = explainHost(state, name, at) as Explanation
-  const host = hostOf(state, name)
-  const seen = state.hostsNow[name]
-  const dead = seen?.verdict === 'down' || seen?.verdict === 'wedged'
-  const asked = host !== undefined && dead && operationOnTarget(state, name) === undefined
+  const host = findHostPolicy(state, name)
+  const liveHost = state.hostsNow[name]
+  const isDead = liveHost?.verdict === 'down' || liveHost?.verdict === 'wedged'
+  const shouldCheckGuards = host !== undefined && isDead && findTargetOperation(state, name) === undefined
   return {
     host: name,
     verdict: explanation.verdict,
     sentence: explanation.sentence,
-    refusals: asked ? refusalsFor(state, host, 'recovery', at, undefined, cachedUnresponsiveHosts(state)) : [],
+    refusals: shouldCheckGuards
+      ? listPowerCutHolds(state, host, 'recovery', at, undefined, cachedUnresponsiveHosts(state))
+      : [],
     next: explanation.next,
   }
 }
@@ -67,7 +69,7 @@ function describeEffect(effect: Effect): string {
     case 'command':
       return describeCommand(effect.command)
     case 'probe':
-      return `probe ${list(effect.hosts)} again, in addition to the regular checks`
+      return `probe ${formatList(effect.hosts)} again, in addition to the regular checks`
     case 'wake-on-lan':
       return `send a Wake-on-LAN packet to ${effect.host} (${effect.mac})`
     case 'breadcrumb-remove':
@@ -89,7 +91,7 @@ function describeCommand({ op, ref, armSeconds }: Command): string {
     case 'read':
       return `read outlet ${key}`
     case 'arm':
-      return `arm the built-in timer on ${ref.device} to turn outlet ${ref.outlet} on after ${durationText((armSeconds ?? 0) * 1000)}`
+      return `arm the built-in timer on ${ref.device} to turn outlet ${ref.outlet} on after ${formatDurationText((armSeconds ?? 0) * 1000)}`
     case 'disarm':
       return `disarm the built-in timer on ${ref.device} for outlet ${ref.outlet}`
     case 'off':

@@ -1,54 +1,54 @@
-import { list } from '../phrase.ts'
-import { cachedPerCollection } from '../state/derived.ts'
+import { formatList } from '../format.ts'
 import type { Draft } from '../state/draft.ts'
 import {
   type DeviceRef,
-  isProofCut,
+  formatOutletList,
+  isRecoveryTestCut,
   type OutletProgress,
   outletKey,
-  outletList,
   type PowerOperation,
   type PowerRequest,
 } from '../state/features/power.ts'
+import { memoizeByCollection } from '../state/memoize.ts'
 import type { HostPolicy } from '../state/policy.ts'
-import { indexByName, policyIndex } from '../state/policy-index.ts'
-import { operationsIn, requestsIn } from '../state/rows.ts'
+import { getPolicyIndex, indexByName } from '../state/policy-index.ts'
+import { listOperations, listRequests } from '../state/rows.ts'
 import type { State } from '../state/types.ts'
-import { elapsedMs, later } from '../time.ts'
+import { addMs, elapsedMs } from '../time.ts'
 import { firstUsableDeviceLevel } from './level.ts'
-import { deviceOf, outletsOffOnRequest } from './outlets.ts'
-import { describeRequest, endRequest, winningRequestOf } from './requests.ts'
+import { findDevicePolicy, outletsOffOnRequest } from './outlets.ts'
+import { describeRequest, endRequest, findWinningRequest } from './requests.ts'
 
 /** The prefix before `DEVICE/OUTLET` in a target that is an outlet rather than a host. */
 export const OUTLET_PREFIX = 'outlet:'
 
 /** Returns the start of a message, such as `Outlet strip/1 of pve2 is` or `Outlets a/1 and b/1 of pve2 are`. */
-export function outletSubjectPhrase({ target, outlets }: PowerOperation): string {
-  const keys = list(outlets.map(({ ref }) => outletKey(ref)))
-  const of = target.startsWith(OUTLET_PREFIX) ? '' : ` of ${target}`
-  return outlets.length === 1 ? `Outlet ${keys}${of} is` : `Outlets ${keys}${of} are`
+export function formatOutletSubject({ target, outlets }: PowerOperation): string {
+  const keys = formatList(outlets.map(({ ref }) => outletKey(ref)))
+  const hostSuffix = target.startsWith(OUTLET_PREFIX) ? '' : ` of ${target}`
+  return outlets.length === 1 ? `Outlet ${keys}${hostSuffix} is` : `Outlets ${keys}${hostSuffix} are`
 }
 
 /** Starts or changes the power operation of each target according to its highest-priority request. */
 export function arbitratePowerRequests(draft: Draft): void {
-  const requested = requestedTargets(draft.state.requests)
-  const operated = operationsByTarget(draft.state.operations)
-  for (const target of requested) arbitrateTarget(draft, target)
-  for (const target of operated.keys()) if (!requested.has(target)) arbitrateTarget(draft, target)
+  const requestTargets = requestedTargets(draft.state.requests)
+  const operations = operationsByTarget(draft.state.operations)
+  for (const target of requestTargets) arbitrateTarget(draft, target)
+  for (const target of operations.keys()) if (!requestTargets.has(target)) arbitrateTarget(draft, target)
   restorePowerAfterExpiredRequests(draft)
 }
 
-const requestedTargets = cachedPerCollection((requests: State['requests']): ReadonlySet<string> => {
+const requestedTargets = memoizeByCollection((requests: State['requests']): ReadonlySet<string> => {
   const targets = new Set<string>()
-  for (const { target, goal } of requestsIn(requests)) if (goal !== 'hands-off') targets.add(target)
+  for (const { target, goal } of listRequests(requests)) if (goal !== 'hands-off') targets.add(target)
   return targets
 })
 
 export function arbitrateTarget(draft: Draft, target: string): void {
-  const winner = winningRequestOf(draft.state, target)
-  const live = operationOnTarget(draft.state, target)
-  if (live !== undefined) {
-    followWinningRequest(draft, live, winner)
+  const winner = findWinningRequest(draft.state, target)
+  const operation = findTargetOperation(draft.state, target)
+  if (operation !== undefined) {
+    followWinningRequest(draft, operation, winner)
     return
   }
   if (winner === undefined) return
@@ -59,18 +59,26 @@ export function arbitrateTarget(draft: Draft, target: string): void {
 /** Adapts a running operation to the request that now has priority, without leaving the host partly switched. */
 function followWinningRequest(draft: Draft, operation: PowerOperation, winner: PowerRequest | undefined): void {
   if (winner?.id === operation.request.id) return
-  const own = draft.state.requests[operation.request.id]
-  if (winner !== undefined && (own === undefined || winner.purpose !== own.purpose || winner.goal !== own.goal)) {
+  const currentRequest = draft.state.requests[operation.request.id]
+  if (
+    winner !== undefined &&
+    (currentRequest === undefined || winner.purpose !== currentRequest.purpose || winner.goal !== currentRequest.goal)
+  ) {
     if (winner.goal === 'off') return convertOperation(draft, operation, 'off', winner)
     if (winner.goal === 'on' && operation.kind === 'off') return convertOperation(draft, operation, 'on', winner)
     if (winner.goal === 'on' && operation.kind === 'cycle')
-      return endEarly(draft, operation, 'outranked', describeRequest(winner))
+      return abortOperation(draft, operation, 'outranked', describeRequest(winner))
   }
-  if (own !== undefined || operation.phase === 'all-on' || operation.phase === 'stuck') return
-  endEarly(draft, operation, 'claim-ended', `The request that started this operation (${operation.reason}) has ended.`)
+  if (currentRequest !== undefined || operation.phase === 'all-on' || operation.phase === 'stuck') return
+  abortOperation(
+    draft,
+    operation,
+    'claim-ended',
+    `The request that started this operation (${operation.reason}) has ended.`,
+  )
 }
 
-function endEarly(draft: Draft, operation: PowerOperation, code: string, sentence: string): void {
+function abortOperation(draft: Draft, operation: PowerOperation, code: string, sentence: string): void {
   if (operation.aborted === undefined)
     draft.put('operations', operation.id, { ...operation, aborted: { code, sentence } })
 }
@@ -79,14 +87,14 @@ function endEarly(draft: Draft, operation: PowerOperation, code: string, sentenc
  * Converts an operation to serve a higher-priority request, keeping the record of what was already done to the outlets.
  */
 function convertOperation(draft: Draft, operation: PowerOperation, kind: 'off' | 'on', request: PowerRequest): void {
-  if (kind === 'off' && hostPolicyOfTarget(draft.state, operation.target)?.mappingHash !== operation.mappingHash) {
+  if (kind === 'off' && resolveTargetPolicy(draft.state, operation.target)?.mappingHash !== operation.mappingHash) {
     // These outlets no longer belong to the target. They are turned back on, and a new operation turns the target's
     // current outlets off.
-    return endEarly(draft, operation, 'outranked', describeRequest(request))
+    return abortOperation(draft, operation, 'outranked', describeRequest(request))
   }
   // A request for a power cycle is used only once, so the cycle must not resume when the request that replaced it ends.
   if (draft.state.requests[operation.request.id]?.goal === 'cycle') endRequest(draft, operation.request.id)
-  const backToOff = kind === 'off' && (operation.phase === 'all-on' || operation.phase === 'stuck')
+  const mustTurnOffAgain = kind === 'off' && (operation.phase === 'all-on' || operation.phase === 'stuck')
   draft.put('operations', operation.id, {
     ...operation,
     kind,
@@ -100,13 +108,13 @@ function convertOperation(draft: Draft, operation: PowerOperation, kind: 'off' |
     turningOnSince: undefined,
     onFailureReported: undefined,
     mustBeOnBy: kind === 'off' ? undefined : operation.mustBeOnBy,
-    phase: kind === 'on' ? 'all-on' : backToOff ? 'all-off' : operation.phase,
-    outlets: operation.outlets.map((leg): OutletProgress => {
-      const restart = { ...leg, identityOk: undefined, attempts: 0, nextAt: undefined }
-      if (kind === 'on') return { ...restart, step: 'turning-on' }
-      if (backToOff) return { ...restart, step: 'turning-off', offMayLandUntil: undefined }
+    phase: kind === 'on' ? 'all-on' : mustTurnOffAgain ? 'all-off' : operation.phase,
+    outlets: operation.outlets.map((outlet): OutletProgress => {
+      const resetOutlet = { ...outlet, identityOk: undefined, attempts: 0, nextAt: undefined }
+      if (kind === 'on') return { ...resetOutlet, step: 'turning-on' }
+      if (mustTurnOffAgain) return { ...resetOutlet, step: 'turning-off', offMayLandUntil: undefined }
       // An outlet that is meant to stay off does not need the device's auto-on timer.
-      return leg.step === 'arming' ? { ...leg, step: 'turning-off', attempts: 0, nextAt: undefined } : leg
+      return outlet.step === 'arming' ? { ...outlet, step: 'turning-off', attempts: 0, nextAt: undefined } : outlet
     }),
   })
   draft.report(
@@ -119,21 +127,21 @@ function convertOperation(draft: Draft, operation: PowerOperation, kind: 'off' |
   )
 }
 
-export function operationOnTarget(state: State, target: string): PowerOperation | undefined {
+export function findTargetOperation(state: State, target: string): PowerOperation | undefined {
   return operationsByTarget(state.operations).get(target)
 }
 
-const operationsByTarget = cachedPerCollection((operations: State['operations']) =>
-  indexByName(operationsIn(operations), ({ target }) => target),
+const operationsByTarget = memoizeByCollection((operations: State['operations']) =>
+  indexByName(listOperations(operations), ({ target }) => target),
 )
 
-export function hostOf(state: State, target: string): HostPolicy | undefined {
-  return policyIndex(state.policy).host(target)
+export function findHostPolicy(state: State, target: string): HostPolicy | undefined {
+  return getPolicyIndex(state.policy).host(target)
 }
 
 /** Returns the host that the guards are checked against. A bare outlet is represented as a host without probes. */
-export function hostPolicyOfTarget(state: State, target: string): HostPolicy | undefined {
-  if (!target.startsWith(OUTLET_PREFIX)) return hostOf(state, target)
+export function resolveTargetPolicy(state: State, target: string): HostPolicy | undefined {
+  if (!target.startsWith(OUTLET_PREFIX)) return findHostPolicy(state, target)
   return {
     name: target,
     address: '',
@@ -154,13 +162,13 @@ function isOffForRequest(state: State, request: PowerRequest): boolean {
 
 /** Records a new power operation. Nothing is sent to a device in this step. */
 function beginOperation(draft: Draft, request: PowerRequest): void {
-  const subject = hostPolicyOfTarget(draft.state, request.target)
+  const host = resolveTargetPolicy(draft.state, request.target)
   const level =
-    subject === undefined || isProofCut(request)
+    host === undefined || isRecoveryTestCut(request)
       ? 0
-      : (firstUsableDeviceLevel(draft.state, subject, 0, request.purpose) ?? 0)
-  const off = request.goal === 'on' ? offOutlets(draft.state, request.target, subject) : []
-  const refs = off.length > 0 ? off : (subject?.levels[level] ?? [])
+      : (firstUsableDeviceLevel(draft.state, host, 0, request.purpose) ?? 0)
+  const offRefs = request.goal === 'on' ? listOffOutlets(draft.state, request.target, host) : []
+  const refs = offRefs.length > 0 ? offRefs : (host?.levels[level] ?? [])
   if (refs.length === 0) {
     endRequest(draft, request.id)
     draft.report('order-refused', `${request.target} has no outlet that can be switched.`, { host: request.target })
@@ -170,12 +178,13 @@ function beginOperation(draft: Draft, request: PowerRequest): void {
 }
 
 /** Returns the target's outlets that are known to be off, on request or by hand. These are the outlets to turn on. */
-function offOutlets(state: State, target: string, subject: HostPolicy | undefined): DeviceRef[] {
-  const own = new Set(subject?.levels.flat().map(outletKey))
+function listOffOutlets(state: State, target: string, host: HostPolicy | undefined): DeviceRef[] {
+  const hostOutletKeys = new Set(host?.levels.flat().map(outletKey))
   return Object.values(state.outlets)
     .filter(
       ({ key, offOnPurpose, manuallyOffSince }) =>
-        offOnPurpose?.target === target || (own.has(key) && (offOnPurpose ?? manuallyOffSince) !== undefined),
+        offOnPurpose?.target === target ||
+        (hostOutletKeys.has(key) && (offOnPurpose ?? manuallyOffSince) !== undefined),
     )
     .map(({ key }) => parseOutletKey(key))
 }
@@ -191,10 +200,10 @@ export function createOperation(
   level: number,
   refs: readonly DeviceRef[],
 ): PowerOperation {
-  const host = hostPolicyOfTarget(draft.state, request.target)
+  const host = resolveTargetPolicy(draft.state, request.target)
   const isAutomatic = request.purpose === 'recovery' || request.purpose === 'ups' || request.purpose === 'update'
-  const needsLook =
-    request.goal === 'cycle' && (isAutomatic || request.verifiesMapping === true || seemsDead(draft, request.target))
+  const needsFinalProbe =
+    request.goal === 'cycle' && (isAutomatic || request.verifiesMapping === true || appearsDead(draft, request.target))
   const operation: PowerOperation = {
     id: draft.newId('plan'),
     target: request.target,
@@ -211,20 +220,20 @@ export function createOperation(
     phase: request.goal === 'on' ? 'all-on' : 'checking',
     createdAt: draft.now,
     holdMs: request.holdMs ?? host?.offHoldMs ?? 0,
-    ...(needsLook ? { finalProbe: { askedAt: draft.now } } : {}),
+    ...(needsFinalProbe ? { finalProbe: { askedAt: draft.now } } : {}),
     ...(request.overridesProtected === true ? { overridesProtected: true } : {}),
     ...(request.verifiesMapping === true ? { verifiesMapping: true } : {}),
   }
   draft.put('operations', operation.id, operation)
-  if (needsLook) draft.effect({ kind: 'probe', hosts: [request.target] })
+  if (needsFinalProbe) draft.addEffect({ kind: 'probe', hosts: [request.target] })
   if (operation.kind === 'cycle') {
     draft.report(
       'cycle-planned',
-      `A power cycle of ${request.target} is planned (${outletList(operation.outlets)}): ${request.reason}. The host will be probed again before anything is switched.`,
+      `A power cycle of ${request.target} is planned (${formatOutletList(operation.outlets)}): ${request.reason}. The host will be probed again before anything is switched.`,
       { host: request.target, operation: operation.id },
     )
   }
-  draft.wakeIn(0)
+  draft.scheduleWakeIn(0)
   return operation
 }
 
@@ -232,10 +241,10 @@ export function createOperation(
  * Reports whether the host appears dead. An operator who power-cycles a dead host would not want the power cut if the
  * host has just come back.
  */
-function seemsDead(draft: Draft, target: string): boolean {
-  const seen = draft.state.hostsNow[target]
-  if (seen?.verdict !== 'down') return false
-  return seen.lastLifeAt === undefined || elapsedMs(seen.lastLifeAt, draft.now) > draft.state.policy.intervalMs
+function appearsDead(draft: Draft, target: string): boolean {
+  const liveHost = draft.state.hostsNow[target]
+  if (liveHost?.verdict !== 'down') return false
+  return liveHost.lastLifeAt === undefined || elapsedMs(liveHost.lastLifeAt, draft.now) > draft.state.policy.intervalMs
 }
 
 function newOutletProgress(draft: Draft, { goal }: PowerRequest, ref: DeviceRef): OutletProgress {
@@ -248,27 +257,27 @@ function newOutletProgress(draft: Draft, { goal }: PowerRequest, ref: DeviceRef)
 /** Turns outlets back on once the request that kept them off has ended. */
 function restorePowerAfterExpiredRequests(draft: Draft): void {
   for (const outlet of outletsOffOnRequest(draft.state.outlets)) {
-    const off = outlet.offOnPurpose
-    if (off === undefined || draft.state.requests[off.request] !== undefined) continue
+    const offRecord = outlet.offOnPurpose
+    if (offRecord === undefined || draft.state.requests[offRecord.request] !== undefined) continue
     if (
-      operationOnTarget(draft.state, off.target) !== undefined ||
-      winningRequestOf(draft.state, off.target) !== undefined
+      findTargetOperation(draft.state, offRecord.target) !== undefined ||
+      findWinningRequest(draft.state, offRecord.target) !== undefined
     )
       continue
-    if (deviceOf(draft.state, parseOutletKey(outlet.key).device) === undefined) {
-      reportOrphanedOutlet(draft, outlet.key, off.by)
+    if (findDevicePolicy(draft.state, parseOutletKey(outlet.key).device) === undefined) {
+      reportOrphanedOutlet(draft, outlet.key, offRecord.by)
       continue
     }
     const request: PowerRequest = {
       id: draft.newId('claim'),
       revision: 1,
-      target: off.target,
+      target: offRecord.target,
       purpose: 'operator',
-      by: off.by,
+      by: offRecord.by,
       reason: 'the request to keep it off has ended',
       goal: 'on',
       blocks: [],
-      until: { at: later(draft.now, POWER_ON_REQUEST_TTL_MS) },
+      until: { at: addMs(draft.now, POWER_ON_REQUEST_TTL_MS) },
       madeAt: draft.now,
     }
     draft.put('requests', request.id, request)

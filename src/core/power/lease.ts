@@ -1,7 +1,7 @@
 import type { Draft } from '../state/draft.ts'
 import type { PowerRequest } from '../state/features/power.ts'
 import { elapsedMs } from '../time.ts'
-import { makeRequest } from './requests.ts'
+import { createRequest } from './requests.ts'
 
 /**
  * A lease on a host expires unless the update or power failure plan renews it, so that a lost plan cannot block
@@ -14,15 +14,16 @@ const RENEW_AFTER_MS = 5 * 60_000
  * Creates a lease that keeps other features from switching a host, or renews the existing one when that is due. Call it
  * in every decision.
  */
-export function holdLease(
+export function acquireOrRenewLease(
   draft: Draft,
-  held: PowerRequest | undefined,
+  lease: PowerRequest | undefined,
   fields: Pick<PowerRequest, 'target' | 'purpose' | 'by' | 'reason' | 'blocks'>,
 ): void {
   const until = { renewedAt: draft.now, ttlMs: TTL_MS }
-  if (held === undefined) makeRequest(draft, { ...fields, goal: 'hands-off', until })
-  else if (needsRenewal(held, draft)) draft.put('requests', held.id, { ...held, revision: held.revision + 1, until })
-  draft.wakeIn(RENEW_AFTER_MS)
+  if (lease === undefined) createRequest(draft, { ...fields, goal: 'hands-off', until })
+  else if (needsRenewal(lease, draft))
+    draft.put('requests', lease.id, { ...lease, revision: lease.revision + 1, until })
+  draft.scheduleWakeIn(RENEW_AFTER_MS)
 }
 
 /** A lease from an earlier boot is renewed at once, because its age is unknown. */

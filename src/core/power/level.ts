@@ -1,19 +1,19 @@
-import type { Purpose } from '../state/features/power.ts'
+import type { RequestPurpose } from '../state/features/power.ts'
 import { AUTOMATIC_PURPOSES } from '../state/features/power.ts'
 import type { HostPolicy } from '../state/policy.ts'
 import type { State } from '../state/types.ts'
-import { type OutletConflict, outletConflict } from './outlet-conflicts.ts'
+import { findOutletConflict, type OutletConflict } from './outlet-conflicts.ts'
 
 /**
  * Returns the host's fallback levels of power devices, starting at `from`, in which every device responded to its last
  * poll.
  */
 export function reachableLevels(state: State, host: HostPolicy, from: number): number[] {
-  const answering: number[] = []
+  const levels: number[] = []
   for (let level = from; level < host.levels.length; level += 1) {
-    if (host.levels[level]?.every(({ device }) => state.devicesNow[device]?.reachable === true)) answering.push(level)
+    if (host.levels[level]?.every(({ device }) => state.devicesNow[device]?.reachable === true)) levels.push(level)
   }
-  return answering
+  return levels
 }
 
 /**
@@ -24,24 +24,27 @@ export function firstUsableDeviceLevel(
   state: State,
   host: HostPolicy,
   from: number,
-  purpose: Purpose,
+  purpose: RequestPurpose,
 ): number | undefined {
-  return reachableLevels(state, host, from).find((level) => conflictOfLevel(state, host, level, purpose) === undefined)
+  return reachableLevels(state, host, from).find(
+    (level) => findLevelConflict(state, host, level, purpose) === undefined,
+  )
 }
 
 /**
  * Returns an outlet conflict on the given fallback level, if there is one. A name mismatch does not block an operator,
  * who may have checked the cable.
  */
-export function conflictOfLevel(
+export function findLevelConflict(
   state: State,
   host: HostPolicy,
   level: number,
-  purpose: Purpose,
+  purpose: RequestPurpose,
 ): OutletConflict | undefined {
   for (const ref of host.levels[level] ?? []) {
-    const doubt = outletConflict(state, host, ref)
-    if (doubt?.code === 'outlet-missing' || (doubt !== undefined && AUTOMATIC_PURPOSES.includes(purpose))) return doubt
+    const conflict = findOutletConflict(state, host, ref)
+    if (conflict?.code === 'outlet-missing' || (conflict !== undefined && AUTOMATIC_PURPOSES.includes(purpose)))
+      return conflict
   }
   return undefined
 }

@@ -1,27 +1,29 @@
-import { cachedPerCollection } from '../state/derived.ts'
 import { outletKey } from '../state/features/power.ts'
+import { memoizeByCollection } from '../state/memoize.ts'
 import type { HostPolicy } from '../state/policy.ts'
-import { requestsIn } from '../state/rows.ts'
+import { listRequests } from '../state/rows.ts'
 import type { State } from '../state/types.ts'
 import { OUTLET_PREFIX } from './arbiter.ts'
-import { offOnPurposePredicate } from './outlets.ts'
+import { intentionallyOffPredicate } from './outlets.ts'
 
 /**
  * Reports whether the host is controlled by maintenance, an update, a power-off request or the power failure plan,
  * rather than by automatic recovery.
  */
 export function isManagedElsewhere(state: State, host: HostPolicy): boolean {
-  const takenBy = takenOverTargets(state.requests)
-  return (takenBy !== undefined && isTakenOver(host, takenBy)) || offOnPurposePredicate(state)(host)
+  const managedTargets = targetsManagedElsewhere(state.requests)
+  return (
+    (managedTargets !== undefined && isHostTargeted(host, managedTargets)) || intentionallyOffPredicate(state)(host)
+  )
 }
 
 /**
  * The hosts and outlets that a feature other than recovery controls or wants to keep off. Paused hosts are excluded,
  * because a pause does not suppress alerts.
  */
-const takenOverTargets = cachedPerCollection((requests: State['requests']): ReadonlySet<string> | undefined => {
+const targetsManagedElsewhere = memoizeByCollection((requests: State['requests']): ReadonlySet<string> | undefined => {
   const targets = new Set<string>()
-  for (const request of requestsIn(requests)) {
+  for (const request of listRequests(requests)) {
     if (request.purpose === 'recovery') continue
     if (request.goal === 'off' || (request.goal === 'hands-off' && request.purpose !== 'operator'))
       targets.add(request.target)
@@ -29,7 +31,7 @@ const takenOverTargets = cachedPerCollection((requests: State['requests']): Read
   return targets.size === 0 ? undefined : targets
 })
 
-export function isTakenOver(host: HostPolicy, targets: ReadonlySet<string>): boolean {
+export function isHostTargeted(host: HostPolicy, targets: ReadonlySet<string>): boolean {
   if (targets.has(host.name) || targets.has('*')) return true
   return host.levels.some((level) => level.some((ref) => targets.has(`${OUTLET_PREFIX}${outletKey(ref)}`)))
 }

@@ -1,11 +1,11 @@
 import { describe, expect, test } from 'vitest'
 import { healthySiteState, POLICY } from '../../../test/faces/situation.ts'
 import { decide } from '../decide.ts'
-import { apply } from '../state/apply.ts'
+import { applyChanges } from '../state/apply.ts'
 import { initialState } from '../state/initial.ts'
 import type { HostPolicy, Policy } from '../state/policy.ts'
 import type { HostRecord, Input, PinnedDeviceIdentity, State } from '../state/types.ts'
-import { hostsNamedBy, type OutletFacts, outletConflicts } from './outlet-conflicts.ts'
+import { listOutletConflicts, matchHostsByAlias, type OutletFacts } from './outlet-conflicts.ts'
 
 const at = (monoMs: number) => ({ wallMs: 1_000_000 + monoMs, bootId: 'boot', monoMs })
 const [MODEL] = POLICY.hosts as [HostPolicy]
@@ -32,7 +32,7 @@ function doubts(
     pins: Object.fromEntries(pins.map((each) => [each.device, each])),
     hosts: records,
   }
-  return facts.policy.hosts.flatMap((host) => outletConflicts(facts, host)).map(({ sentence }) => sentence)
+  return facts.policy.hosts.flatMap((host) => listOutletConflicts(facts, host)).map(({ sentence }) => sentence)
 }
 
 describe('hostsCalled', () => {
@@ -57,7 +57,7 @@ describe('hostsCalled', () => {
     ['TP-LINK_Smart Plug_ABCD', []],
     ['', []],
   ])('the outlet name %j is matched to the expected hosts', (alias, hosts) => {
-    expect(hostsNamedBy(policy, alias)).toEqual(hosts)
+    expect(matchHostsByAlias(policy, alias)).toEqual(hosts)
   })
 })
 
@@ -96,7 +96,7 @@ describe('conflicts of a configured outlet', () => {
   })
 })
 
-const step = (state: State, input: Input): State => apply(state, decide(state, input, at(1_000)).changes)
+const step = (state: State, input: Input): State => applyChanges(state, decide(state, input, at(1_000)).changes)
 
 test('after a strip is replaced by a smaller one, its extra outlets are forgotten', () => {
   const read = (deviceId: string, count: number): Input => {
@@ -104,16 +104,22 @@ test('after a strip is replaced by a smaller one, its extra outlets are forgotte
       return [`${outlet}`, { state: 'on' as const, alias: `Plug ${outlet + 1}`, at: at(1_000) }] as const
     })
     const identity = { deviceId, model: 'M' }
-    return { kind: 'device-read', device: 'strip', identity, readings: Object.fromEntries(readings), areAll: true }
+    return {
+      kind: 'device-read',
+      device: 'strip',
+      identity,
+      readings: Object.fromEntries(readings),
+      coversAllOutlets: true,
+    }
   }
   const pve4 = POLICY.hosts.find(({ name }) => name === 'pve4') as HostPolicy
   let state = step(healthySiteState({ pins: {} }), read('LARGE', 6))
-  expect(outletConflicts(state, pve4)).toEqual([])
+  expect(listOutletConflicts(state, pve4)).toEqual([])
   state = step(state, read('SMALL', 3))
-  expect(outletConflicts(state, pve4)).toEqual([])
+  expect(listOutletConflicts(state, pve4)).toEqual([])
   state = step(state, { kind: 'operator', order: { by: 'op', order: 'accept-device', device: 'strip' } })
   state = step(state, read('SMALL', 3))
-  expect(outletConflicts(state, pve4)).toMatchObject([{ code: 'outlet-missing' }])
+  expect(listOutletConflicts(state, pve4)).toMatchObject([{ code: 'outlet-missing' }])
   expect(Object.keys(state.devicesNow.strip?.readings ?? {})).toEqual(['0', '1', '2'])
 })
 
@@ -134,9 +140,9 @@ describe('migrating a state from before proven outlets were stored', () => {
     })
     const started: Input = { kind: 'started', breadcrumbs: [] }
     const state = step(initialState(stored, POLICY, at(0)), started)
-    expect(outletConflicts(state, MODEL)).toHaveLength(trusted ? 0 : 1)
+    expect(listOutletConflicts(state, MODEL)).toHaveLength(trusted ? 0 : 1)
     // After the migration, earlier cycles no longer count as proof.
     const later = step({ ...state, hosts: { pve1: { host: 'pve1', cycleTimes: [at(0)] } } }, started)
-    expect(outletConflicts(later, MODEL)).toHaveLength(1)
+    expect(listOutletConflicts(later, MODEL)).toHaveLength(1)
   })
 })

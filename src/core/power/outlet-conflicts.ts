@@ -1,8 +1,8 @@
-import { memoized } from '../state/derived.ts'
 import type { Draft } from '../state/draft.ts'
 import { type DeviceRef, outletKey } from '../state/features/power.ts'
+import { memoizeByIdentity } from '../state/memoize.ts'
 import type { HostPolicy, Policy } from '../state/policy.ts'
-import { allOutlets, policyIndex } from '../state/policy-index.ts'
+import { getPolicyIndex, listHostOutlets } from '../state/policy-index.ts'
 import type { PinnedDeviceIdentity, State } from '../state/types.ts'
 
 /** A conflict between a host's configured outlet and what the device reports. */
@@ -22,24 +22,24 @@ export type OutletFacts = Pick<State, 'policy' | 'pins' | 'hosts'>
  * Returns the conflicts of a host's outlets, optionally on one device only. No conflicts are reported for a device that
  * has never been read.
  */
-export function outletConflicts(facts: OutletFacts, host: HostPolicy, device?: string): OutletConflict[] {
-  const doubts: OutletConflict[] = []
+export function listOutletConflicts(facts: OutletFacts, host: HostPolicy, device?: string): OutletConflict[] {
+  const conflicts: OutletConflict[] = []
   for (const level of host.levels) {
     for (const ref of level) {
       if (device !== undefined && ref.device !== device) continue
-      const doubt = outletConflict(facts, host, ref)
-      if (doubt !== undefined) doubts.push(doubt)
+      const conflict = findOutletConflict(facts, host, ref)
+      if (conflict !== undefined) conflicts.push(conflict)
     }
   }
-  return doubts
+  return conflicts
 }
 
-export function outletConflict(facts: OutletFacts, host: HostPolicy, ref: DeviceRef): OutletConflict | undefined {
+export function findOutletConflict(facts: OutletFacts, host: HostPolicy, ref: DeviceRef): OutletConflict | undefined {
   const pin = facts.pins[ref.device]
   if (pin === undefined) return undefined
   if (pin.outlets !== undefined && !pin.outlets.includes(ref.outlet)) {
-    const has = [`${ref.device} has ${describeOutletRange(pin.outlets)}`, ...zeroBasedHint(pin)].join('; ')
-    const sentence = `Outlet ${outletKey(ref)} is configured for ${host.name} but does not exist: ${has}.`
+    const availableOutlets = [`${ref.device} has ${describeOutletRange(pin.outlets)}`, ...zeroBasedHint(pin)].join('; ')
+    const sentence = `Outlet ${outletKey(ref)} is configured for ${host.name} but does not exist: ${availableOutlets}.`
     return { code: 'outlet-missing', ref, sentence }
   }
   if (facts.hosts[host.name]?.provenOutlets?.includes(outletKey(ref)) === true) return undefined
@@ -57,23 +57,23 @@ function describeNameConflict(
   host: HostPolicy,
   ref: DeviceRef,
 ): string | undefined {
-  const named = hostsByOutlet(policy, pin)
-  if (named.size === 0) return undefined
-  const called = named.get(ref.outlet) ?? []
-  if (called.includes(host.name) || policyIndex(policy).host(host.name) === undefined) return undefined
-  const own = new Set(allOutlets(host).map(outletKey))
-  const [better] = [...named].find(
-    ([outlet, hosts]) => hosts.includes(host.name) && !own.has(outletKey({ device: ref.device, outlet })),
+  const outletHosts = hostsByOutlet(policy, pin)
+  if (outletHosts.size === 0) return undefined
+  const aliasHosts = outletHosts.get(ref.outlet) ?? []
+  if (aliasHosts.includes(host.name) || getPolicyIndex(policy).host(host.name) === undefined) return undefined
+  const hostOutletKeys = new Set(listHostOutlets(host).map(outletKey))
+  const [suggestedOutlet] = [...outletHosts].find(
+    ([outlet, hosts]) => hosts.includes(host.name) && !hostOutletKeys.has(outletKey({ device: ref.device, outlet })),
   ) ?? [undefined]
   const hints = [
     ...zeroBasedHint(pin),
-    ...(better === undefined ? [] : [`“${pin.aliases[better]}” is ${ref.device}/${better}`]),
+    ...(suggestedOutlet === undefined ? [] : [`“${pin.aliases[suggestedOutlet]}” is ${ref.device}/${suggestedOutlet}`]),
   ]
   const hint = hints.length === 0 ? '' : `; ${hints.join(', and ')}`
-  if (called.length > 0) {
+  if (aliasHosts.length > 0) {
     return `Outlet ${outletKey(ref)} is called “${pin.aliases[ref.outlet]}” on the device but is configured for ${host.name}${hint}.`
   }
-  if (better === undefined) return undefined
+  if (suggestedOutlet === undefined) return undefined
   return `Outlet ${outletKey(ref)} is configured for ${host.name}, but another outlet has that name on the device${hint}.`
 }
 
@@ -84,8 +84,8 @@ function zeroBasedHint({ aliases, outlets }: PinnedDeviceIdentity): string[] {
 
 function describeOutletRange(outlets: readonly string[]): string {
   if (outlets.length === 1) return `only outlet ${outlets[0]}`
-  const inARow = outlets.every((outlet, index) => outlet === String(Number(outlets[0]) + index))
-  return `outlets ${inARow ? `${outlets[0]} to ${outlets.at(-1)}` : outlets.join(', ')}`
+  const isConsecutive = outlets.every((outlet, index) => outlet === String(Number(outlets[0]) + index))
+  return `outlets ${isConsecutive ? `${outlets[0]} to ${outlets.at(-1)}` : outlets.join(', ')}`
 }
 
 /**
@@ -94,21 +94,22 @@ function describeOutletRange(outlets: readonly string[]): string {
  */
 export function reportOutletConflicts(
   draft: Draft,
-  since?: { readonly device: string; readonly pin: PinnedDeviceIdentity | undefined },
+  baseline?: { readonly device: string; readonly pin: PinnedDeviceIdentity | undefined },
 ): void {
   const { state } = draft
-  if (since !== undefined && state.pins[since.device] === since.pin) return
-  const hosts = since === undefined ? state.policy.hosts : policyIndex(state.policy).hostsOfDevice(since.device)
+  if (baseline !== undefined && state.pins[baseline.device] === baseline.pin) return
+  const hosts =
+    baseline === undefined ? state.policy.hosts : getPolicyIndex(state.policy).hostsOnDevice(baseline.device)
   for (const host of hosts) {
-    for (const { code, ref, sentence } of outletConflicts(state, host, since?.device)) {
-      const before = since?.pin === undefined ? undefined : { ...state, pins: { [since.device]: since.pin } }
-      if (before !== undefined && outletConflict(before, host, ref)?.code === code) continue
-      draft.report(code, `${sentence} ${remedyFor(code, host.name)}`, { host: host.name, ...ref })
+    for (const { code, ref, sentence } of listOutletConflicts(state, host, baseline?.device)) {
+      const before = baseline?.pin === undefined ? undefined : { ...state, pins: { [baseline.device]: baseline.pin } }
+      if (before !== undefined && findOutletConflict(before, host, ref)?.code === code) continue
+      draft.report(code, `${sentence} ${getConflictRemedy(code, host.name)}`, { host: host.name, ...ref })
     }
   }
 }
 
-export function remedyFor(code: OutletConflict['code'], host: string): string {
+export function getConflictRemedy(code: OutletConflict['code'], host: string): string {
   if (code === 'outlet-missing') return 'The outlet cannot be switched. Correct `outlet` in the configuration.'
   return `${host} will not be power-cycled automatically through this outlet until the conflict is resolved. Correct \`outlet\` in the configuration, rename the outlet on the device, or run proxmox-watchdog outlets verify ${host}.`
 }
@@ -118,9 +119,11 @@ export function remedyFor(code: OutletConflict['code'], host: string): string {
  * "PVE".
  */
 function normalizedWords(text: string): string[] {
-  const plain = text.normalize('NFKC').toLowerCase()
-  const short = plain.includes('proxmox') ? plain.replaceAll(/proxmox(?:[\s_-]*ve(?!\p{L}))?/gu, 'pve') : plain
-  const words = short.match(/\p{L}+|\p{N}+/gu) ?? []
+  const lowercased = text.normalize('NFKC').toLowerCase()
+  const abbreviated = lowercased.includes('proxmox')
+    ? lowercased.replaceAll(/proxmox(?:[\s_-]*ve(?!\p{L}))?/gu, 'pve')
+    : lowercased
+  const words = abbreviated.match(/\p{L}+|\p{N}+/gu) ?? []
   return words.map((word) => (word.startsWith('0') ? word.replace(/^0+(?=\p{N})/u, '') : word))
 }
 
@@ -128,38 +131,38 @@ const isNumber = (word: string | undefined) => word !== undefined && /^\p{N}/u.t
 
 type HostNameIndex = {
   /** Host names, indexed by their normalized words joined with spaces. */
-  readonly byWords: ReadonlyMap<string, readonly string[]>
+  readonly byNormalizedName: ReadonlyMap<string, readonly string[]>
   readonly maxWords: number
 }
 
-const hostNameIndexOf = memoized((policy: Policy): HostNameIndex => {
-  const byWords = new Map<string, string[]>()
+const getHostNameIndex = memoizeByIdentity((policy: Policy): HostNameIndex => {
+  const byNormalizedName = new Map<string, string[]>()
   let maxWords = 0
   for (const { name } of policy.hosts) {
     // The short name is indexed too, because outlet names rarely include the domain.
     for (const form of name.includes('.') ? [name, name.slice(0, name.indexOf('.'))] : [name]) {
       const words = normalizedWords(form)
       const key = words.join(' ')
-      const known = byWords.get(key) ?? []
-      if (words.every(isNumber) || known.at(-1) === name) continue
-      known.push(name)
-      byWords.set(key, known)
+      const hostNames = byNormalizedName.get(key) ?? []
+      if (words.every(isNumber) || hostNames.at(-1) === name) continue
+      hostNames.push(name)
+      byNormalizedName.set(key, hostNames)
       maxWords = Math.max(maxWords, words.length)
     }
   }
-  return { byWords, maxWords }
+  return { byNormalizedName, maxWords }
 })
 
 /** Returns the hosts that an outlet's name refers to. The longest match wins, so `pve10` never matches `pve1`. */
-export function hostsNamedBy(policy: Policy, alias: string): string[] {
-  const { byWords, maxWords } = hostNameIndexOf(policy)
+export function matchHostsByAlias(policy: Policy, alias: string): string[] {
+  const { byNormalizedName, maxWords } = getHostNameIndex(policy)
   const words = normalizedWords(alias)
   const found: string[] = []
   for (let from = 0; from < words.length; from += 1) {
     for (let to = Math.min(words.length, from + maxWords); to > from; to -= 1) {
       // A name that is followed by a number does not match, because `nas 2` is a different machine from `nas`.
       if (!isNumber(words[to - 1]) && isNumber(words[to])) continue
-      const hosts = byWords.get(words.slice(from, to).join(' '))
+      const hosts = byNormalizedName.get(words.slice(from, to).join(' '))
       if (hosts === undefined) continue
       found.push(...hosts)
       from = to - 1
@@ -179,13 +182,13 @@ const EMPTY_OUTLET_NAME_MAP: ReadonlyMap<string, readonly string[]> = new Map()
 
 /** Maps each outlet to the hosts that its name refers to. Outlets that name no host are omitted. */
 function hostsByOutlet(policy: Policy, pin: PinnedDeviceIdentity): ReadonlyMap<string, readonly string[]> {
-  const known = hostsByOutletCache.get(pin)
-  if (known?.policy === policy) return known.table
+  const cached = hostsByOutletCache.get(pin)
+  if (cached?.policy === policy) return cached.table
   const aliases = Object.entries(pin.aliases)
   if (aliases.length === 0) return EMPTY_OUTLET_NAME_MAP
   const table = new Map<string, readonly string[]>()
   for (const [outlet, alias] of aliases) {
-    const hosts = hostsNamedBy(policy, alias)
+    const hosts = matchHostsByAlias(policy, alias)
     if (hosts.length > 0) table.set(outlet, hosts)
   }
   hostsByOutletCache.set(pin, { policy, table })

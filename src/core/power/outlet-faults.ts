@@ -1,7 +1,7 @@
 import type { Draft } from '../state/draft.ts'
-import type { DeviceRef, OutletFault, OutletFaultKind, Reading } from '../state/features/power.ts'
+import type { DeviceRef, OutletFault, OutletFaultKind, TimedOutletReading } from '../state/features/power.ts'
 import { outletKey } from '../state/features/power.ts'
-import { policyIndex } from '../state/policy-index.ts'
+import { getPolicyIndex } from '../state/policy-index.ts'
 import type { LiveDeviceState, OutletRecord } from '../state/types.ts'
 
 const FAULT_MESSAGES: Readonly<Record<OutletFaultKind, readonly [effect: string, remedy: string]>> = {
@@ -17,7 +17,11 @@ const FAULT_MESSAGES: Readonly<Record<OutletFaultKind, readonly [effect: string,
 }
 
 /** Returns the faults that one reading shows. An unknown state is a fault, whatever the driver. */
-export function outletFaults(ref: DeviceRef, host: string, reading: Pick<Reading, 'state' | 'faults'>): OutletFault[] {
+export function listOutletFaults(
+  ref: DeviceRef,
+  host: string,
+  reading: Pick<TimedOutletReading, 'state' | 'faults'>,
+): OutletFault[] {
   const unreadable =
     reading.state === 'unknown' ? [{ kind: 'unreadable', cause: 'its state cannot be read' } as const] : []
   return [...unreadable, ...(reading.faults ?? [])].map(({ kind, cause }) => {
@@ -34,20 +38,20 @@ export function observeFaults(
 ): LiveDeviceState['faults'] {
   let found: Record<string, readonly OutletFault[]> | undefined
   for (const outlet in readings) {
-    const reading = readings[outlet] as Reading
+    const reading = readings[outlet] as TimedOutletReading
     if (reading.state !== 'unknown' && reading.faults === undefined) continue
     const ref = { device: before.device, outlet }
-    const host = policyIndex(draft.state.policy).hostsOfOutlet(outletKey(ref))[0]?.name
+    const host = getPolicyIndex(draft.state.policy).hostsOnOutlet(outletKey(ref))[0]?.name
     if (host === undefined) continue
     // A smart-home hub or a BMC may briefly report an unknown state after a command, so only two such readings in a row
     // count as a fault.
     const wasUnknown = before.readings[outlet]?.state === 'unknown'
-    const faults = outletFaults(ref, host, reading).filter(({ code }) => wasUnknown || code !== 'outlet-unreadable')
+    const faults = listOutletFaults(ref, host, reading).filter(({ code }) => wasUnknown || code !== 'outlet-unreadable')
     if (faults.length === 0) continue
     found ??= {}
     found[outlet] = faults
     for (const { code, sentence, remedy } of faults) {
-      if (before.faults?.[outlet]?.some((known) => known.code === code) === true) continue
+      if (before.faults?.[outlet]?.some((previousFault) => previousFault.code === code) === true) continue
       draft.report('outlet-fault', `${sentence} ${remedy}`, { ...ref, host })
     }
   }
@@ -55,11 +59,11 @@ export function observeFaults(
 }
 
 /** Returns why the device's protection has turned the outlet off, or undefined if it does not report that. */
-export function tripCauseOf(reading: Reading | undefined): string | undefined {
+export function getTripCause(reading: TimedOutletReading | undefined): string | undefined {
   return reading?.faults?.find(({ kind }) => kind === 'tripped')?.cause
 }
 
 /** Describes who turned off an outlet that the watchdog did not turn off, such as `by someone else`. */
-export function turnedOffBy(record: Pick<OutletRecord, 'tripped'> | undefined): string {
+export function describeTurnOffCause(record: Pick<OutletRecord, 'tripped'> | undefined): string {
   return record?.tripped === undefined ? 'by someone else' : `by the device’s protection (${record.tripped})`
 }

@@ -1,17 +1,17 @@
-import { durationText } from '../phrase.ts'
+import { formatDurationText } from '../format.ts'
 import { hostsShutDownByPlan } from '../queries/plan-progress.ts'
-import { cachedPerCollection } from '../state/derived.ts'
 import type { Draft } from '../state/draft.ts'
-import { type DeviceRef, outletKey, type Reading } from '../state/features/power.ts'
-import { hostRecordOf, roundOf } from '../state/initial.ts'
+import { elapsedSinceMs } from '../state/elapsed.ts'
+import { type DeviceRef, outletKey, type TimedOutletReading } from '../state/features/power.ts'
+import { getHostRecord, getRoundState } from '../state/initial.ts'
+import { memoizeByCollection } from '../state/memoize.ts'
 import type { DevicePolicy, HostPolicy, OutletPolicy } from '../state/policy.ts'
-import { policyIndex } from '../state/policy-index.ts'
-import { operationsIn } from '../state/rows.ts'
-import { sinceMs } from '../state/since.ts'
+import { getPolicyIndex } from '../state/policy-index.ts'
+import { listOperations } from '../state/rows.ts'
 import type { Input, LiveDeviceState, OutletRecord, PinnedDeviceIdentity, State } from '../state/types.ts'
-import { elapsedMs, later } from '../time.ts'
-import { hostsNamedBy, reportOutletConflicts } from './outlet-conflicts.ts'
-import { observeFaults, tripCauseOf, turnedOffBy } from './outlet-faults.ts'
+import { addMs, elapsedMs } from '../time.ts'
+import { matchHostsByAlias, reportOutletConflicts } from './outlet-conflicts.ts'
+import { describeTurnOffCause, getTripCause, observeFaults } from './outlet-faults.ts'
 import { endRequest } from './requests.ts'
 
 /** The time for which an outlet must exceed its power limit before that is reported. */
@@ -26,15 +26,15 @@ const NO_LOAD_WATTS = 1
 /** The maximum assumed age of a meter reading. Meters give no timestamp, and some refresh only every few minutes. */
 const METER_LAG_MS = 15 * 60_000
 
-export function deviceOf(state: State, device: string): DevicePolicy | undefined {
-  return policyIndex(state.policy).device(device)
+export function findDevicePolicy(state: State, device: string): DevicePolicy | undefined {
+  return getPolicyIndex(state.policy).device(device)
 }
 
-export function outletOf(state: State, ref: DeviceRef): OutletPolicy | undefined {
-  return policyIndex(state.policy).outlet(ref)
+export function findOutletPolicy(state: State, ref: DeviceRef): OutletPolicy | undefined {
+  return getPolicyIndex(state.policy).outlet(ref)
 }
 
-export function deviceNowOf(draft: Draft, device: string): LiveDeviceState {
+export function getLiveDeviceState(draft: Draft, device: string): LiveDeviceState {
   return (
     draft.state.devicesNow[device] ?? {
       device,
@@ -49,27 +49,27 @@ export function deviceNowOf(draft: Draft, device: string): LiveDeviceState {
 }
 
 /** Reports whether the watchdog has turned a host off on request. */
-export function offOnPurpose(state: State, host: HostPolicy): boolean {
+export function isKeptOffOnRequest(state: State, host: HostPolicy): boolean {
   return isHostOffOnRequest(offTargets(state.outlets), host)
 }
 
 const alwaysFalse = () => false
 
 /** Returns a predicate for hosts that are off on request or were shut down by the power failure plan. */
-export function offOnPurposePredicate(state: State): (host: HostPolicy) => boolean {
+export function intentionallyOffPredicate(state: State): (host: HostPolicy) => boolean {
   const off = offTargets(state.outlets)
-  const down = hostsShutDownByPlan(state)
-  if (off === undefined && down === undefined) return alwaysFalse
-  return (host) => down?.has(host.name) === true || isHostOffOnRequest(off, host)
+  const shutDownHosts = hostsShutDownByPlan(state)
+  if (off === undefined && shutDownHosts === undefined) return alwaysFalse
+  return (host) => shutDownHosts?.has(host.name) === true || isHostOffOnRequest(off, host)
 }
 
 /** Returns the outlets that the watchdog keeps off on request. */
-export const outletsOffOnRequest = cachedPerCollection((outlets: State['outlets']): readonly OutletRecord[] => {
+export const outletsOffOnRequest = memoizeByCollection((outlets: State['outlets']): readonly OutletRecord[] => {
   return Object.values(outlets).filter(({ offOnPurpose }) => offOnPurpose !== undefined)
 })
 
 /** Returns the targets and keys of the outlets that are off on request, or undefined if there are none. */
-const offTargets = cachedPerCollection((outlets: State['outlets']) => {
+const offTargets = memoizeByCollection((outlets: State['outlets']) => {
   const off = outletsOffOnRequest(outlets)
   if (off.length === 0) return undefined
   const keys = Object.keys(outlets).filter((key) => outlets[key]?.offOnPurpose !== undefined)
@@ -86,24 +86,29 @@ export function isBeingSwitched(state: State, key: string): boolean {
   return switchedOutlets(state.operations).has(key)
 }
 
-const switchedOutlets = cachedPerCollection((operations: State['operations']) => {
-  return new Set(operationsIn(operations).flatMap(({ outlets }) => outlets.map(({ ref }) => outletKey(ref))))
+const switchedOutlets = memoizeByCollection((operations: State['operations']) => {
+  return new Set(listOperations(operations).flatMap(({ outlets }) => outlets.map(({ ref }) => outletKey(ref))))
 })
 
 /** Records a successful poll of a power device: its identity and the state of each outlet. */
 export function observeDevice(
   draft: Draft,
-  { device, identity, readings: taken, areAll = false }: Extract<Input, { kind: 'device-read' }>,
+  { device, identity, readings: polledReadings, coversAllOutlets = false }: Extract<Input, { kind: 'device-read' }>,
 ): void {
-  const before = deviceNowOf(draft, device)
+  const before = getLiveDeviceState(draft, device)
   if (before.troubleTold) {
     draft.report('power-device-back', `The power device ${device} is responding again.`, { device })
   }
-  const identityOk = identity === undefined ? before.identityOk : checkIdentity(draft, device, identity, taken, areAll)
+  const identityOk =
+    identity === undefined
+      ? before.identityOk
+      : checkIdentity(draft, device, identity, polledReadings, coversAllOutlets)
   // Readings from a device with the wrong identity are ignored.
-  const readings = identityOk === false ? {} : dropStaleReadings(before.readings, taken)
-  const known =
-    areAll && identityOk !== false ? keepPolledOutlets(taken, before, readings) : { ...before.readings, ...readings }
+  const readings = identityOk === false ? {} : dropStaleReadings(before.readings, polledReadings)
+  const mergedReadings =
+    coversAllOutlets && identityOk !== false
+      ? keepPolledOutlets(polledReadings, before, readings)
+      : { ...before.readings, ...readings }
   draft.put('devicesNow', device, {
     device,
     reachable: true,
@@ -111,48 +116,51 @@ export function observeDevice(
     lastError: undefined,
     failures: 0,
     troubleTold: false,
-    readings: known,
-    faults: identityOk === false ? before.faults : observeFaults(draft, before, known),
+    readings: mergedReadings,
+    faults: identityOk === false ? before.faults : observeFaults(draft, before, mergedReadings),
     highPower: trackHighPowerDraw(draft, device, before, readings),
     identityOk,
   } satisfies Record<keyof LiveDeviceState, unknown>)
   if (identityOk === false) return
   for (const [outlet, reading] of Object.entries(readings)) recordExternalSwitch(draft, { device, outlet }, reading)
-  for (const host of policyIndex(draft.state.policy).hostsOfDevice(device))
+  for (const host of getPolicyIndex(draft.state.policy).hostsOnDevice(device))
     observeMapping(draft, host, device, before, readings)
 }
 
 /** Keeps only the outlets in the latest poll, in case the device was replaced by one with fewer outlets. */
 function keepPolledOutlets(
-  taken: Readonly<Record<string, Reading>>,
+  polledReadings: Readonly<Record<string, TimedOutletReading>>,
   before: LiveDeviceState,
-  fresh: Readonly<Record<string, Reading>>,
+  freshReadings: Readonly<Record<string, TimedOutletReading>>,
 ) {
-  if (fresh === taken) return taken
+  if (freshReadings === polledReadings) return polledReadings
   return Object.fromEntries(
-    Object.entries(taken).map(([outlet, reading]) => [outlet, fresh[outlet] ?? before.readings[outlet] ?? reading]),
+    Object.entries(polledReadings).map(([outlet, reading]) => [
+      outlet,
+      freshReadings[outlet] ?? before.readings[outlet] ?? reading,
+    ]),
   )
 }
 
 /** Drops polled readings that are older than the reading that a switching command has already returned. */
 function dropStaleReadings(
-  known: Readonly<Record<string, Reading>>,
-  taken: Readonly<Record<string, Reading>>,
-): Readonly<Record<string, Reading>> {
-  const stale = (outlet: string, { at }: Reading) => {
-    const last = known[outlet]?.at
+  storedReadings: Readonly<Record<string, TimedOutletReading>>,
+  polledReadings: Readonly<Record<string, TimedOutletReading>>,
+): Readonly<Record<string, TimedOutletReading>> {
+  const isStale = (outlet: string, { at }: TimedOutletReading) => {
+    const last = storedReadings[outlet]?.at
     return last !== undefined && last.bootId === at.bootId && last.monoMs > at.monoMs
   }
-  const entries = Object.entries(taken)
-  if (!entries.some(([outlet, reading]) => stale(outlet, reading))) return taken
-  return Object.fromEntries(entries.filter(([outlet, reading]) => !stale(outlet, reading)))
+  const entries = Object.entries(polledReadings)
+  if (!entries.some(([outlet, reading]) => isStale(outlet, reading))) return polledReadings
+  return Object.fromEntries(entries.filter(([outlet, reading]) => !isStale(outlet, reading)))
 }
 
 export function observeDeviceFailure(draft: Draft, device: string, code: string, sentence: string): void {
-  const before = deviceNowOf(draft, device)
+  const before = getLiveDeviceState(draft, device)
   const failures = before.failures + 1
-  const loud = !before.troubleTold && (failures >= REPORT_AFTER_FAILURES || code === 'credentials-refused')
-  if (loud) {
+  const shouldReport = !before.troubleTold && (failures >= REPORT_AFTER_FAILURES || code === 'credentials-refused')
+  if (shouldReport) {
     draft.report('power-device-unreachable', `The power device ${device} cannot be used: ${sentence}`, { device })
   }
   draft.put('devicesNow', device, {
@@ -161,7 +169,7 @@ export function observeDeviceFailure(draft: Draft, device: string, code: string,
     since: before.reachable === false ? before.since : draft.now,
     failures,
     lastError: { code, sentence },
-    troubleTold: before.troubleTold || loud,
+    troubleTold: before.troubleTold || shouldReport,
   })
 }
 
@@ -170,13 +178,13 @@ export function checkIdentity(
   draft: Draft,
   device: string,
   identity: { readonly deviceId: string; readonly model: string },
-  readings: Readonly<Record<string, Reading>>,
+  readings: Readonly<Record<string, TimedOutletReading>>,
   areAll = false,
 ): boolean {
   const pin = draft.state.pins[device]
   const outlets = areAll ? Object.keys(readings) : undefined
   if (pin === undefined) {
-    draft.put('pins', device, { device, ...identity, at: draft.now, aliases: aliasesOf(readings), outlets })
+    draft.put('pins', device, { device, ...identity, at: draft.now, aliases: collectAliases(readings), outlets })
     draft.report(
       'identity-pinned',
       `${device} was identified as ${identity.model} with id ${identity.deviceId}, and is now pinned.`,
@@ -195,20 +203,20 @@ export function checkIdentity(
     }
     return false
   }
-  rememberAliases(draft, pin, readings)
-  const known = draft.state.pins[device] ?? pin
-  if (outlets !== undefined && !isSameList(outlets, known.outlets)) {
-    draft.put('pins', device, { ...known, outlets })
+  storeAliases(draft, pin, readings)
+  const currentPin = draft.state.pins[device] ?? pin
+  if (outlets !== undefined && !isSameList(outlets, currentPin.outlets)) {
+    draft.put('pins', device, { ...currentPin, outlets })
   }
   reportOutletConflicts(draft, { device, pin })
   return true
 }
 
-function isSameList(one: readonly string[], other: readonly string[] | undefined): boolean {
-  return one.length === other?.length && one.every((each, at) => each === other[at])
+function isSameList(a: readonly string[], b: readonly string[] | undefined): boolean {
+  return a.length === b?.length && a.every((item, index) => item === b[index])
 }
 
-function aliasesOf(readings: Readonly<Record<string, Reading>>): Record<string, string> {
+function collectAliases(readings: Readonly<Record<string, TimedOutletReading>>): Record<string, string> {
   const aliases: Record<string, string> = {}
   for (const [outlet, { alias }] of Object.entries(readings)) if (alias !== undefined) aliases[outlet] = alias
   return aliases
@@ -218,38 +226,42 @@ function aliasesOf(readings: Readonly<Record<string, Reading>>): Record<string, 
  * Stores the outlet names. A renamed outlet may mean that a plug was moved, so its host's mapping has to be verified
  * again.
  */
-function rememberAliases(draft: Draft, pin: PinnedDeviceIdentity, readings: Readonly<Record<string, Reading>>): void {
-  const fresh: Record<string, string> = {}
+function storeAliases(
+  draft: Draft,
+  pin: PinnedDeviceIdentity,
+  readings: Readonly<Record<string, TimedOutletReading>>,
+): void {
+  const changedAliases: Record<string, string> = {}
   for (const [outlet, { alias }] of Object.entries(readings)) {
     if (alias === undefined) continue
-    const pinned = pin.aliases[outlet]
-    if (pinned === undefined) fresh[outlet] = alias
-    if (pinned === undefined || pinned === alias) continue
+    const pinnedAlias = pin.aliases[outlet]
+    if (pinnedAlias === undefined) changedAliases[outlet] = alias
+    if (pinnedAlias === undefined || pinnedAlias === alias) continue
     const ref = { device: pin.device, outlet }
-    const called = hostsNamedBy(draft.state.policy, alias)
+    const aliasHosts = matchHostsByAlias(draft.state.policy, alias)
     for (const host of hostsOnOutlet(draft.state, ref)) {
       // If the outlet's new name matches the configured host, the name confirms the configuration and needs no
       // verification.
-      if (called.includes(host.name)) continue
+      if (aliasHosts.includes(host.name)) continue
       markMappingSuspect(
         draft,
         host.name,
-        `Outlet ${outletKey(ref)} was named “${pinned}” and is now “${alias}”: the plug of ${host.name} may have moved.`,
+        `Outlet ${outletKey(ref)} was named “${pinnedAlias}” and is now “${alias}”: the plug of ${host.name} may have moved.`,
       )
     }
-    fresh[outlet] = alias
+    changedAliases[outlet] = alias
   }
-  if (Object.keys(fresh).length === 0) return
-  draft.put('pins', pin.device, { ...pin, aliases: { ...pin.aliases, ...fresh } })
+  if (Object.keys(changedAliases).length === 0) return
+  draft.put('pins', pin.device, { ...pin, aliases: { ...pin.aliases, ...changedAliases } })
 }
 
 export function hostsOnOutlet(state: State, ref: DeviceRef): readonly HostPolicy[] {
-  return policyIndex(state.policy).hostsOfOutlet(outletKey(ref))
+  return getPolicyIndex(state.policy).hostsOnOutlet(outletKey(ref))
 }
 
 export function markMappingSuspect(draft: Draft, host: string, sentence: string): void {
-  if (hostRecordOf(draft.state, host).mappingSuspect !== undefined) return
-  draft.putRecord(host, {
+  if (getHostRecord(draft.state, host).mappingSuspect !== undefined) return
+  draft.updateHostRecord(host, {
     mappingSuspect: { at: draft.now, sentence },
     mappingVerifiedAt: undefined,
     provenOutlets: undefined,
@@ -265,30 +277,30 @@ export function markMappingSuspect(draft: Draft, host: string, sentence: string)
  * Records changes to an outlet that the watchdog did not make. Such an outlet was switched by a person, or tripped the
  * device's protection.
  */
-function recordExternalSwitch(draft: Draft, ref: DeviceRef, reading: Reading): void {
+function recordExternalSwitch(draft: Draft, ref: DeviceRef, reading: TimedOutletReading): void {
   const key = outletKey(ref)
   const before: OutletRecord = draft.state.outlets[key] ?? { key }
   const wasOn = before.lastState === 'on' && before.manuallyOffSince === undefined && before.offOnPurpose === undefined
   if (reading.state === 'unknown' || (reading.state === 'on' && wasOn) || isBeingSwitched(draft.state, key)) return
   const wasOff = before.offOnPurpose !== undefined || before.manuallyOffSince !== undefined
   if (reading.state === 'on') draft.put('outlets', key, { key, lastState: 'on', timerUntil: before.timerUntil })
-  const tripped = tripCauseOf(reading)
+  const tripped = getTripCause(reading)
   // The device may report that its protection tripped only after it has reported the outlet as off.
   if (reading.state === 'off' && before.manuallyOffSince !== undefined && before.tripped === undefined && tripped) {
     draft.put('outlets', key, { ...before, tripped })
   }
   // Only a change of state is reported.
   if (wasOff === (reading.state === 'off')) return
-  const about = { device: ref.device, outlet: ref.outlet, host: hostsOnOutlet(draft.state, ref)[0]?.name }
+  const eventFields = { device: ref.device, outlet: ref.outlet, host: hostsOnOutlet(draft.state, ref)[0]?.name }
   if (reading.state === 'off') {
     draft.put('outlets', key, { ...before, manuallyOffSince: draft.now, lastState: 'off', tripped })
-    const mapped = about.host !== undefined || outletOf(draft.state, ref) !== undefined
-    if (mapped) {
-      const of = about.host === undefined ? '' : ` of ${about.host}`
+    const isMapped = eventFields.host !== undefined || findOutletPolicy(draft.state, ref) !== undefined
+    if (isMapped) {
+      const hostSuffix = eventFields.host === undefined ? '' : ` of ${eventFields.host}`
       draft.report(
         'person-switched-off',
-        `Outlet ${key}${of} was turned off ${turnedOffBy({ tripped })}. The watchdog will leave it off.`,
-        about,
+        `Outlet ${key}${hostSuffix} was turned off ${describeTurnOffCause({ tripped })}. The watchdog will leave it off.`,
+        eventFields,
       )
     }
     return
@@ -299,17 +311,17 @@ function recordExternalSwitch(draft: Draft, ref: DeviceRef, reading: Reading): v
     draft.report(
       'person-switched-on',
       `Outlet ${key} was turned back on by someone else: the request by ${before.offOnPurpose.by} to keep it off has ended.`,
-      about,
+      eventFields,
     )
-  } else if (before.manuallyOffSince !== undefined && about.host !== undefined) {
-    draft.report('person-switched-on', `Outlet ${key} of ${about.host} is on again.`, about)
+  } else if (before.manuallyOffSince !== undefined && eventFields.host !== undefined) {
+    draft.report('person-switched-on', `Outlet ${key} of ${eventFields.host} is on again.`, eventFields)
   }
 }
 
 /** Gives the hosts on an outlet time to boot after the outlet was turned on by hand. */
 function startBootGrace(draft: Draft, ref: DeviceRef): void {
   for (const { name, bootGraceMs } of hostsOnOutlet(draft.state, ref)) {
-    draft.putRecord(name, { bootGraceUntil: later(draft.now, bootGraceMs) })
+    draft.updateHostRecord(name, { bootGraceUntil: addMs(draft.now, bootGraceMs) })
   }
 }
 
@@ -322,20 +334,21 @@ function observeMapping(
   host: HostPolicy,
   device: string,
   before: LiveDeviceState,
-  readings: Readonly<Record<string, Reading>>,
+  readings: Readonly<Record<string, TimedOutletReading>>,
 ): void {
-  const legs = host.levels[0] ?? []
-  if (legs.length === 0 || legs.some((leg) => leg.device !== device)) return
-  const lifeAt = draft.state.hostsNow[host.name]?.lastLifeAt
-  if (lifeAt === undefined) return
-  for (const leg of legs) {
-    const earlier = readingIfUnpowered(before.readings[leg.outlet])
-    const newer = readingIfUnpowered(readings[leg.outlet])
-    if (!earlier || !newer || lifeAt.monoMs <= earlier.at.monoMs || lifeAt.monoMs >= newer.at.monoMs) return
+  const outlets = host.levels[0] ?? []
+  if (outlets.length === 0 || outlets.some((ref) => ref.device !== device)) return
+  const lastResponseAt = draft.state.hostsNow[host.name]?.lastLifeAt
+  if (lastResponseAt === undefined) return
+  for (const ref of outlets) {
+    const earlier = readingIfUnpowered(before.readings[ref.outlet])
+    const newer = readingIfUnpowered(readings[ref.outlet])
+    if (!earlier || !newer || lastResponseAt.monoMs <= earlier.at.monoMs || lastResponseAt.monoMs >= newer.at.monoMs)
+      return
     if ((earlier.state !== 'off' || newer.state !== 'off') && meterMayLag(draft, host)) return
   }
-  if (legs.some((leg) => isBeingSwitched(draft.state, outletKey(leg)))) return
-  const keys = legs.map(outletKey).join(', ')
+  if (outlets.some((ref) => isBeingSwitched(draft.state, outletKey(ref)))) return
+  const keys = outlets.map(outletKey).join(', ')
   markMappingSuspect(draft, host.name, `${host.name} is responding although outlet ${keys} is off or draws no power.`)
 }
 
@@ -344,17 +357,18 @@ function observeMapping(
  * even if the configured outlet is wrong, it draws no power and so feeds no other machine.
  */
 function meterMayLag({ state, now }: Draft, { name }: HostPolicy): boolean {
-  const { bootGraceUntil, backAt, outage } = hostRecordOf(state, name)
-  const seen = state.hostsNow[name]
-  if (bootGraceUntil !== undefined || seen?.verdict === 'down') return true
+  const { bootGraceUntil, backAt, outage } = getHostRecord(state, name)
+  const liveHost = state.hostsNow[name]
+  if (bootGraceUntil !== undefined || liveHost?.verdict === 'down') return true
   // The first probe result after the watchdog starts does not mean that the host itself has just started.
   const hasReturned =
-    seen !== undefined && elapsedMs(roundOf(state).startedAt, seen.verdictSince) > 2 * state.policy.intervalMs
-  const starts = [backAt, outage?.recoveredAt, hasReturned ? seen.verdictSince : undefined]
-  return starts.some((at) => at !== undefined && sinceMs(state, at, now) < METER_LAG_MS)
+    liveHost !== undefined &&
+    elapsedMs(getRoundState(state).startedAt, liveHost.verdictSince) > 2 * state.policy.intervalMs
+  const startTimes = [backAt, outage?.recoveredAt, hasReturned ? liveHost.verdictSince : undefined]
+  return startTimes.some((at) => at !== undefined && elapsedSinceMs(state, at, now) < METER_LAG_MS)
 }
 
-function readingIfUnpowered(reading: Reading | undefined): Reading | undefined {
+function readingIfUnpowered(reading: TimedOutletReading | undefined): TimedOutletReading | undefined {
   const drawsNothing = reading?.watts !== undefined && reading.watts < NO_LOAD_WATTS
   return reading?.state === 'off' || drawsNothing ? reading : undefined
 }
@@ -363,14 +377,14 @@ function trackHighPowerDraw(
   draft: Draft,
   device: string,
   before: LiveDeviceState,
-  readings: Readonly<Record<string, Reading>>,
+  readings: Readonly<Record<string, TimedOutletReading>>,
 ): LiveDeviceState['highPower'] {
-  const high: Record<string, { since: LiveDeviceState['since']; told: boolean }> = {}
+  const highPower: Record<string, { since: LiveDeviceState['since']; told: boolean }> = {}
   for (const [outlet, { watts }] of Object.entries(readings)) {
-    const maxWatts = outletOf(draft.state, { device, outlet })?.maxWatts
-    const known = before.highPower[outlet]
+    const maxWatts = findOutletPolicy(draft.state, { device, outlet })?.maxWatts
+    const previous = before.highPower[outlet]
     if (watts === undefined || maxWatts === undefined || watts <= maxWatts) {
-      if (known?.told === true) {
+      if (previous?.told === true) {
         draft.report('high-power-over', `Outlet ${device}/${outlet} is back within its power limit.`, {
           device,
           outlet,
@@ -378,17 +392,17 @@ function trackHighPowerDraw(
       }
       continue
     }
-    const since = known?.since ?? draft.now
+    const since = previous?.since ?? draft.now
     const ms = elapsedMs(since, draft.now)
-    const isReported = known?.told === true || ms >= HIGH_POWER_AFTER_MS
-    if (isReported && known?.told !== true) {
+    const isReported = previous?.told === true || ms >= HIGH_POWER_AFTER_MS
+    if (isReported && previous?.told !== true) {
       draft.report(
         'high-power',
-        `Outlet ${device}/${outlet} has drawn more than its limit of ${maxWatts} W for ${durationText(ms)} (currently ${Math.round(watts)} W).`,
+        `Outlet ${device}/${outlet} has drawn more than its limit of ${maxWatts} W for ${formatDurationText(ms)} (currently ${Math.round(watts)} W).`,
         { device, outlet },
       )
     }
-    high[outlet] = { since, told: isReported }
+    highPower[outlet] = { since, told: isReported }
   }
-  return high
+  return highPower
 }

@@ -3,12 +3,12 @@ import { ago, ahead, HOUR, MINUTE, NOON } from '../../../test/faces/clock.ts'
 import { healthySiteState, hostNow, powerCyclingState } from '../../../test/faces/situation.ts'
 import { onBattery } from '../../../test/faces/ups-situation.ts'
 import type { AlertSeverity, Incident, Labels } from '../alert-catalog/types.ts'
-import { fingerprintOf } from '../alerts/fingerprint.ts'
+import { computeFingerprint } from '../alerts/fingerprint.ts'
 import type { RebootVerdict } from '../reboots/types.ts'
 import type { PowerRequest } from '../state/features/power.ts'
 import type { State } from '../state/types.ts'
-import { endingOf } from './ending.ts'
 import { listProblems } from './list.ts'
+import { buildResolutionSummary } from './resolution.ts'
 
 let lastId = 0
 function firing(
@@ -20,7 +20,7 @@ function firing(
   const labels = { alertname, cluster: 'home', ...about }
   lastId += 1
   return {
-    ...{ id: lastId, fingerprint: fingerprintOf(labels), source: 'own', status: 'firing', severity, labels },
+    ...{ id: lastId, fingerprint: computeFingerprint(labels), source: 'own', status: 'firing', severity, labels },
     ...{ annotations: { summary: alertname }, startsMs: NOON.wallMs, updatedMs: NOON.wallMs, told: true, ...more },
   }
 }
@@ -155,7 +155,11 @@ test('the summary of an outage gives the cause that why has found for its reboot
   }
   const verdict = { cause: 'own-cycle', before: 'panic', confidence: 'certain' } as RebootVerdict
   const ending = (at = ago(MINUTE)) =>
-    endingOf({ state: healthySiteState(), now: NOON, clusters: [], lastReboot: () => ({ at, verdict }) }, record, [])
+    buildResolutionSummary(
+      { state: healthySiteState(), now: NOON, clusters: [], lastReboot: () => ({ at, verdict }) },
+      record,
+      [],
+    )
   expect(ending().title).toBe('pve1 is back after 14 min')
   expect(ending().lines).toContain(
     'Likely cause: Its kernel panicked. For the evidence, run proxmox-watchdog why pve1.',

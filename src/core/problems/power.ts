@@ -1,14 +1,14 @@
-import { count, guestTitle, list } from '../phrase.ts'
+import { formatCount, formatList, guestTitle } from '../format.ts'
 import { hostsShutDownByPlan } from '../queries/plan-progress.ts'
-import { activePowerOutage, powerSourceOf } from '../queries/supply.ts'
+import { activePowerOutage, getPowerSource } from '../queries/supply.ts'
 import type { OutageHostStep, PowerOutage, StoredUpsState } from '../state/features/ups.ts'
-import { requestsIn } from '../state/rows.ts'
+import { listRequests } from '../state/rows.ts'
 import type { StagePolicy } from '../state/ups-policy.ts'
 import { elapsedMs } from '../time.ts'
 import { upcomingStages } from '../ups/timing/due.ts'
-import { bootDurationKey, measuredMs } from '../ups/timing/learned.ts'
-import type { Cause, Consequence, Site } from './types.ts'
-import { namesAre, roughDuration, someNames } from './words.ts'
+import { bootDurationKey, measuredMs } from '../ups/timing/measured-durations.ts'
+import { formatNameList, formatNamesWithState, formatRoundedDuration } from './format.ts'
+import type { Cause, Consequence, ProblemContext } from './types.ts'
 
 type Progress = Pick<Cause, 'doing' | 'due' | 'action'>
 
@@ -16,9 +16,9 @@ type Progress = Pick<Cause, 'doing' | 'due' | 'action'>
  * Returns the cause for the current power failure, if any. It counts as a failure while the site runs on battery, and
  * as planned work once mains power has returned.
  */
-export function powerCause(site: Site): Cause | undefined {
+export function findPowerFailureCause(site: ProblemContext): Cause | undefined {
   const { state, now } = site
-  const units = (state.policy.ups?.units ?? []).filter((unit) => powerSourceOf(state, unit, now) === 'battery')
+  const units = (state.policy.ups?.units ?? []).filter((unit) => getPowerSource(state, unit, now) === 'battery')
   const batteries = units.flatMap(({ name }) => state.upsUnits[name] ?? [])
   const outage = activePowerOutage(state)
   const since = outage?.startedAt ?? batteries[0]?.since
@@ -29,15 +29,15 @@ export function powerCause(site: Site): Cause | undefined {
     detail: batteries.map((battery) => describeBattery(site, battery)).join(' ') || undefined,
   }
   if (outage === undefined) return { ...common, planned: false, severity: 'warning' }
-  const leased = requestsIn(state.requests).flatMap(({ purpose, target }) => (purpose === 'ups' ? [target] : []))
-  const away = hostsIn(outage, 'stopping-guests', 'shutting-down', 'off', 'not-off', 'starting', 'on')
-  const back = hostsIn(outage, 'on').filter((host) => state.hostsNow[host]?.verdict === 'up')
-  const reach = {
-    hosts: [...new Set([...leased, ...(hostsShutDownByPlan(state) ?? []), ...back])],
-    clusters: [...new Set(away.flatMap((host) => outage.hosts[host]?.cluster ?? []))],
-    effects: effectsOf(site, outage, leased),
+  const leasedHosts = listRequests(state.requests).flatMap(({ purpose, target }) => (purpose === 'ups' ? [target] : []))
+  const affectedHosts = listHostsInSteps(outage, 'stopping-guests', 'shutting-down', 'off', 'not-off', 'starting', 'on')
+  const recoveredHosts = listHostsInSteps(outage, 'on').filter((host) => state.hostsNow[host]?.verdict === 'up')
+  const impact = {
+    hosts: [...new Set([...leasedHosts, ...(hostsShutDownByPlan(state) ?? []), ...recoveredHosts])],
+    clusters: [...new Set(affectedHosts.flatMap((host) => outage.hosts[host]?.cluster ?? []))],
+    effects: describeOutageEffects(site, outage, leasedHosts),
     milestones: [
-      ...(away.length > 0 ? ['shutdown'] : []),
+      ...(affectedHosts.length > 0 ? ['shutdown'] : []),
       ...(outage.urgent === undefined ? [] : ['urgent']),
       ...(outage.relapses > 0 ? [`relapse-${outage.relapses}`] : []),
     ],
@@ -45,81 +45,98 @@ export function powerCause(site: Site): Cause | undefined {
   if (batteries.length === 0 && outage.mainsBackAt !== undefined) {
     return {
       ...common,
-      ...reach,
+      ...impact,
       planned: true,
       severity: 'info',
       title: 'Mains power is back',
-      ...restart(site, outage),
+      ...describeRestartProgress(site, outage),
     }
   }
   // After a forced shutdown, the plan runs even if the UPS is on mains power.
-  const isStopping = hostsIn(outage, 'stopping-guests', 'shutting-down').length > 0
-  const onBattery = isStopping ? 'Power failure: hosts are being shut down' : common.title
-  const title = batteries.length === 0 ? 'The power failure plan is running' : onBattery
-  return { ...common, ...reach, planned: false, severity: 'critical', title, ...shutdown(site, outage) }
+  const isStopping = listHostsInSteps(outage, 'stopping-guests', 'shutting-down').length > 0
+  const batteryTitle = isStopping ? 'Power failure: hosts are being shut down' : common.title
+  const title = batteries.length === 0 ? 'The power failure plan is running' : batteryTitle
+  return {
+    ...common,
+    ...impact,
+    planned: false,
+    severity: 'critical',
+    title,
+    ...describeShutdownProgress(site, outage),
+  }
 }
 
-function describeBattery({ state }: Site, stored: StoredUpsState): string {
+function describeBattery({ state }: ProblemContext, stored: StoredUpsState): string {
   const { chargePercent, runtimeMs } = state.upsNow[stored.unit]?.heard ?? stored
   const facts = [
     ...(chargePercent === undefined ? [] : [`is at ${Math.round(chargePercent)} %`]),
-    ...(runtimeMs === undefined ? [] : [`will last about ${roughDuration(runtimeMs)}`]),
+    ...(runtimeMs === undefined ? [] : [`will last about ${formatRoundedDuration(runtimeMs)}`]),
   ]
-  const whose = state.policy.ups?.units.length === 1 ? '' : ` of ${stored.unit}`
-  return facts.length === 0 ? `UPS ${stored.unit} is on battery.` : `The battery${whose} ${list(facts)}.`
+  const unitSuffix = state.policy.ups?.units.length === 1 ? '' : ` of ${stored.unit}`
+  return facts.length === 0 ? `UPS ${stored.unit} is on battery.` : `The battery${unitSuffix} ${formatList(facts)}.`
 }
 
-function hostsIn({ hosts }: PowerOutage, ...steps: readonly OutageHostStep[]): readonly string[] {
+function listHostsInSteps({ hosts }: PowerOutage, ...steps: readonly OutageHostStep[]): readonly string[] {
   return Object.values(hosts).flatMap(({ host, step }) => (steps.includes(step) ? [host] : []))
 }
 
-function shutdown({ state, now }: Site, outage: PowerOutage): Progress {
+function describeShutdownProgress({ state, now }: ProblemContext, outage: PowerOutage): Progress {
   if (outage.dryRun) return { action: 'Nothing will be shut down, because the watchdog is in dry-run mode.' }
-  const stopping = hostsIn(outage, 'preparing', 'stopping-guests', 'shutting-down')
-  if (stopping.length > 0) return { doing: `Shutting down ${someNames(stopping)}` }
+  const stopping = listHostsInSteps(outage, 'preparing', 'stopping-guests', 'shutting-down')
+  if (stopping.length > 0) return { doing: `Shutting down ${formatNameList(stopping)}` }
   const [next] = upcomingStages(state, outage, now).toSorted((a, b) => a.inMs - b.inMs)
   if (next === undefined) return { doing: 'Waiting for mains power to return' }
   const due = Number.isFinite(next.inMs) ? ({ what: 'starting', atMs: now.wallMs + next.inMs } as const) : undefined
-  return { doing: `The next stage will shut down ${targetsOf(next.stage.plan)}`, due }
+  return { doing: `The next stage will shut down ${formatStageTargets(next.stage.plan)}`, due }
 }
 
-function targetsOf({ shedTags, hosts }: StagePolicy): string {
+function formatStageTargets({ shedTags, hosts }: StagePolicy): string {
   const guests = shedTags.length === 0 ? [] : [`the guests tagged ${shedTags.join(' or ')}`]
-  return someNames([...guests, ...hosts]) || 'nothing'
+  return formatNameList([...guests, ...hosts]) || 'nothing'
 }
 
-function restart({ state, now }: Site, outage: PowerOutage): Progress {
+function describeRestartProgress({ state, now }: ProblemContext, outage: PowerOutage): Progress {
   const { stableMs = 0, bootPatienceMs = 0 } = state.policy.ups ?? {}
   if (outage.phase === 'on-battery') {
     const atMs = now.wallMs + stableMs - elapsedMs(outage.mainsBackAt ?? now, now)
     return { doing: 'Waiting to confirm that power is stable', due: { what: 'restart', atMs } }
   }
-  const starting = hostsIn(outage, 'starting')
+  const starting = listHostsInSteps(outage, 'starting')
   if (starting.length === 0) {
-    const off = hostsIn(outage, 'off', 'not-off')
-    return { doing: off.length > 0 ? `Waiting to start ${someNames(off)}` : 'Restoring HA and the guests' }
+    const offHosts = listHostsInSteps(outage, 'off', 'not-off')
+    return {
+      doing: offHosts.length > 0 ? `Waiting to start ${formatNameList(offHosts)}` : 'Restoring HA and the guests',
+    }
   }
-  const leftMs = starting.map((host) => {
+  const remainingTimesMs = starting.map((host) => {
     const bootMs = measuredMs(state, bootDurationKey(host)) ?? bootPatienceMs
     return bootMs - elapsedMs(outage.hosts[host]?.startBegunAt ?? now, now)
   })
-  const atMs = now.wallMs + leftMs.reduce((a, b) => Math.max(a, b))
-  return { doing: `Starting ${someNames(starting)}`, due: { what: 'back', atMs } }
+  const atMs = now.wallMs + remainingTimesMs.reduce((a, b) => Math.max(a, b))
+  return { doing: `Starting ${formatNameList(starting)}`, due: { what: 'back', atMs } }
 }
 
-function effectsOf({ state }: Site, outage: PowerOutage, leased: readonly string[]): readonly Consequence[] {
-  const off = hostsIn(outage, 'off')
-  const lost = hostsIn(outage, 'running').filter(
-    (host) => leased.includes(host) && state.hostsNow[host]?.verdict === 'down',
+function describeOutageEffects(
+  { state }: ProblemContext,
+  outage: PowerOutage,
+  leasedHosts: readonly string[],
+): readonly Consequence[] {
+  const offHosts = listHostsInSteps(outage, 'off')
+  const downHosts = listHostsInSteps(outage, 'running').filter(
+    (host) => leasedHosts.includes(host) && state.hostsNow[host]?.verdict === 'down',
   )
-  const stopped = Object.values(outage.guests).filter(({ step }) => step === 'stopped' || step === 'to-start').length
-  const held = Object.values(outage.guests).filter(({ heldUp, step }) => heldUp === 'start' && step !== 'running')
-  const names = held.map(({ name, guest }) => guestTitle(name, guest))
+  const stoppedCount = Object.values(outage.guests).filter(
+    ({ step }) => step === 'stopped' || step === 'to-start',
+  ).length
+  const blockedGuests = Object.values(outage.guests).filter(
+    ({ heldUp, step }) => heldUp === 'start' && step !== 'running',
+  )
+  const names = blockedGuests.map(({ name, guest }) => guestTitle(name, guest))
   const effects: readonly (readonly [number, Consequence])[] = [
-    [lost.length, { severity: 'critical', sentence: namesAre(lost, 'not responding') }],
-    [held.length, { severity: 'warning', sentence: `${someNames(names)} cannot be started yet` }],
-    [off.length, { severity: 'info', sentence: namesAre(off, 'shut down') }],
-    [stopped, { severity: 'info', sentence: `${count(stopped, 'guest is', 'guests are')} shut down` }],
+    [downHosts.length, { severity: 'critical', sentence: formatNamesWithState(downHosts, 'not responding') }],
+    [blockedGuests.length, { severity: 'warning', sentence: `${formatNameList(names)} cannot be started yet` }],
+    [offHosts.length, { severity: 'info', sentence: formatNamesWithState(offHosts, 'shut down') }],
+    [stoppedCount, { severity: 'info', sentence: `${formatCount(stoppedCount, 'guest is', 'guests are')} shut down` }],
   ]
   return effects.filter(([amount]) => amount > 0).map(([, effect]) => effect)
 }

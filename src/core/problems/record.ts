@@ -1,6 +1,6 @@
 import type { AlertSeverity } from '../alert-catalog/types.ts'
 import { isRecord } from '../json.ts'
-import type { Cause, Role } from './types.ts'
+import type { AlertRole, Cause } from './types.ts'
 
 /** The stored state of one occurrence of a problem. It allows notifications to continue after a restart. */
 export type ProblemRecord = {
@@ -9,19 +9,19 @@ export type ProblemRecord = {
   /** The cause as it was last seen. */
   readonly cause: Cause
   /** The problem's incidents. `left` is set if an incident outlasted the cause and is now reported separately. */
-  readonly members: readonly { readonly id: number; readonly role: Role; readonly left?: true }[]
+  readonly members: readonly { readonly id: number; readonly role: AlertRole; readonly left?: true }[]
   /** The guests that were on the failed host. */
   readonly guests: readonly string[]
   /** The number of times that the problem has changed from planned work into a failure. */
   readonly failures?: number
   /** The time at which the cause disappeared. The problem ends once its consequences have settled. */
   readonly goneMs?: number
-  readonly ending?: Ending
+  readonly ending?: ResolutionSummary
   readonly channels: Readonly<Record<string, ChannelRecord>>
 }
 
 /** The summary of a problem that has ended. */
-export type Ending = {
+export type ResolutionSummary = {
   readonly atMs: number
   readonly title: string
   readonly lines: readonly string[]
@@ -52,13 +52,13 @@ export type ChannelRecord = {
 export function isProblemRecord(value: unknown): value is ProblemRecord {
   if (!isRecord(value) || !isRecord(value.cause) || !isRecord(value.channels)) return false
   const { key, cause, members, guests, channels } = value
-  const isChannel = (each: unknown) => isRecord(each) && Array.isArray(each.refs) && Array.isArray(each.news)
+  const isChannel = (entry: unknown) => isRecord(entry) && Array.isArray(entry.refs) && Array.isArray(entry.news)
   const hasLists = Array.isArray(members) && members.every(isRecord) && Array.isArray(guests)
   return (
     typeof key === 'number' && typeof cause.title === 'string' && hasLists && Object.values(channels).every(isChannel)
   )
 }
 
-export function channelRecordOf({ channels }: ProblemRecord, channel: string): ChannelRecord | undefined {
+export function getChannelRecord({ channels }: ProblemRecord, channel: string): ChannelRecord | undefined {
   return Object.hasOwn(channels, channel) ? channels[channel] : undefined
 }

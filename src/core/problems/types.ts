@@ -2,16 +2,16 @@ import type { AlertSeverity, Incident, Labels } from '../alert-catalog/types.ts'
 import type { ClusterModel } from '../cluster/model-types.ts'
 import type { RebootVerdict } from '../reboots/types.ts'
 import type { State } from '../state/types.ts'
-import type { At } from '../time.ts'
+import type { Instant } from '../time.ts'
 
 /** `host` also covers planned work on a single host. `alert` is used for an alert that no other cause explains. */
 export const PROBLEM_KINDS = ['power', 'storm', 'host', 'update', 'storage', 'unknown', 'pause', 'alert'] as const
 export type ProblemKind = (typeof PROBLEM_KINDS)[number]
 
 /** Everything that the problems are derived from, apart from the alerts. */
-export type Site = {
+export type ProblemContext = {
   readonly state: State
-  readonly now: At
+  readonly now: Instant
   readonly clusters: readonly ClusterModel[]
   /**
    * The guests that were on a failed host, keyed by problem ID, in the form `main/qemu/100`. Proxmox does not record
@@ -22,7 +22,7 @@ export type Site = {
   readonly lastReboot?: (
     cluster: string,
     node: string,
-  ) => { readonly at: At; readonly verdict: RebootVerdict } | undefined
+  ) => { readonly at: Instant; readonly verdict: RebootVerdict } | undefined
 }
 
 /** The fields of an alert that are needed to build problems. */
@@ -55,13 +55,13 @@ export type ProblemAlert = {
  * - `person`: like `worse`, but the problem also cannot be resolved without an operator.
  * - `why`: the alert explains the problem after the fact, and does not keep the problem open.
  */
-export type Role = 'cause' | 'step' | 'effect' | 'worse' | 'person' | 'why'
-export type Member = { readonly alert: ProblemAlert; readonly role: Role }
+export type AlertRole = 'cause' | 'step' | 'effect' | 'worse' | 'person' | 'why'
+export type ProblemMember = { readonly alert: ProblemAlert; readonly role: AlertRole }
 
 export type Consequence = { readonly sentence: string; readonly severity: AlertSeverity; readonly alert?: number }
 
 /** The time of the next expected event. `what` is the first word of a text such as "back in about 12 min". */
-export type Due = { readonly what: 'back' | 'ends' | 'done' | 'starting' | 'restart'; readonly atMs: number }
+export type ExpectedEvent = { readonly what: 'back' | 'ends' | 'done' | 'starting' | 'restart'; readonly atMs: number }
 
 /** The fields shared by `Cause` and `Problem`. `title` and `doing` have no full stop. Times are wall-clock times. */
 type ProblemBase = {
@@ -74,7 +74,7 @@ type ProblemBase = {
   readonly title: string
   readonly detail?: string
   readonly doing?: string
-  readonly due?: Due
+  readonly due?: ExpectedEvent
   /** The information or instruction for the operator. */
   readonly action?: string
   readonly sinceMs: number

@@ -8,8 +8,8 @@ import type { State } from '../state/types.ts'
 export function hostWatts({ devicesNow }: State, { levels }: HostPolicy): number | undefined {
   for (const level of levels) {
     if (level.some(({ device }) => devicesNow[device]?.reachable !== true)) continue
-    const read = level.map(({ device, outlet }) => devicesNow[device]?.readings[outlet]?.watts ?? Number.NaN)
-    const metered = read.filter(Number.isFinite)
+    const readings = level.map(({ device, outlet }) => devicesNow[device]?.readings[outlet]?.watts ?? Number.NaN)
+    const metered = readings.filter(Number.isFinite)
     if (metered.length > 0) return metered.reduce((sum, watts) => sum + watts)
   }
   return undefined

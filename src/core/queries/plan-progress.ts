@@ -1,5 +1,5 @@
-import { memoized } from '../state/derived.ts'
 import type { HostProgress, PowerOutage } from '../state/features/ups.ts'
+import { memoizeByIdentity } from '../state/memoize.ts'
 import type { State } from '../state/types.ts'
 import { activePowerOutage } from './supply.ts'
 
@@ -24,8 +24,8 @@ export function powerPlanActiveMessage(state: State, cluster: string): string | 
   if (outage === undefined || outage.dryRun) return undefined
   const hosts = Object.values(outage.hosts).filter((host) => host.cluster === cluster)
   const guests = Object.values(outage.guests).filter((guest) => guest.cluster === cluster)
-  const isAtWork = hosts.some((host) => !isIdle(host)) || guests.some(({ step }) => step !== 'running')
-  return isAtWork ? 'A power failure is in progress.' : undefined
+  const isPlanActive = hosts.some((host) => !isIdle(host)) || guests.some(({ step }) => step !== 'running')
+  return isPlanActive ? 'A power failure is in progress.' : undefined
 }
 
 /**
@@ -52,7 +52,7 @@ export function hostsShutDownByPlan(state: State): ReadonlySet<string> | undefin
   return down.size === 0 ? undefined : down
 }
 
-const findDownHosts = memoized((hosts: PowerOutage['hosts']): ReadonlySet<string> => {
+const findDownHosts = memoizeByIdentity((hosts: PowerOutage['hosts']): ReadonlySet<string> => {
   const down = Object.values(hosts).filter(({ step }) => HOST_DOWN_STEPS.has(step))
   return new Set(down.map(({ host }) => host))
 })

@@ -1,9 +1,9 @@
-import { cachedPerCollection } from '../state/derived.ts'
 import type { LiveUpsState, PowerOutage, StoredUpsState, UpsPowerSource } from '../state/features/ups.ts'
-import type { UpsReading } from '../state/features/ups-site.ts'
+import type { UpsReading } from '../state/features/ups-observation.ts'
+import { memoizeByCollection } from '../state/memoize.ts'
 import type { State } from '../state/types.ts'
 import type { UpsHostPolicy, UpsPolicy, UpsUnitPolicy } from '../state/ups-policy.ts'
-import { type At, elapsedMs } from '../time.ts'
+import { elapsedMs, type Instant } from '../time.ts'
 
 /**
  * An unresponsive UPS that was last on mains blocks recovery for this long. A power failure would have become evident
@@ -21,37 +21,37 @@ const EMPTY_MARGIN_MS = 10 * 60_000
  */
 const UNCONFIRMED_MAINS_WAIT_MS = 30 * 60_000
 
-export function upsPolicyOf(policy: UpsPolicy, name: string): UpsUnitPolicy | undefined {
+export function findUpsUnitPolicy(policy: UpsPolicy, name: string): UpsUnitPolicy | undefined {
   return policy.units.find((unit) => unit.name === name)
 }
 
-export function upsHostOf(policy: UpsPolicy | undefined, host: string): UpsHostPolicy | undefined {
-  return policy?.hosts.find((each) => each.host === host)
+export function findUpsHostPolicy(policy: UpsPolicy | undefined, host: string): UpsHostPolicy | undefined {
+  return policy?.hosts.find((hostPolicy) => hostPolicy.host === host)
 }
 
 export function activePowerOutage(state: State): PowerOutage | undefined {
   return findActiveOutage(state.powerOutages)
 }
 
-const findActiveOutage = cachedPerCollection((outages: State['powerOutages']) =>
+const findActiveOutage = memoizeByCollection((outages: State['powerOutages']) =>
   Object.values(outages).find(({ phase }) => phase !== 'over'),
 )
 
 /** Reports whether the UPS has returned a usable status within its `deadMs`. */
-export function hasFreshStatus(state: State, unit: UpsUnitPolicy, now: At): boolean {
-  const heard = state.upsNow[unit.name]?.heard
-  return heard !== undefined && elapsedMs(heard.at, now) <= unit.deadMs
+export function hasFreshStatus(state: State, unit: UpsUnitPolicy, now: Instant): boolean {
+  const lastReading = state.upsNow[unit.name]?.heard
+  return lastReading !== undefined && elapsedMs(lastReading.at, now) <= unit.deadMs
 }
 
 /** Returns the latest reading if it contains a status, even an ambiguous one, and undefined otherwise. */
-export function statusReadingOf(now: LiveUpsState | undefined): UpsReading | undefined {
-  const hearing = now?.reading.hearing
-  return hearing === 'heard' || hearing === 'unclear' ? now?.reading : undefined
+export function getStatusReading(liveUps: LiveUpsState | undefined): UpsReading | undefined {
+  const readStatus = liveUps?.reading.hearing
+  return readStatus === 'heard' || readStatus === 'unclear' ? liveUps?.reading : undefined
 }
 
 /** Reports whether the UPS says that its output is off, without saying whether mains is present. */
-export function reportsOutputOff(now: LiveUpsState | undefined): boolean {
-  return now?.reading.hearing === 'unclear' && now.reading.status.includes('OFF')
+export function reportsOutputOff(liveUps: LiveUpsState | undefined): boolean {
+  return liveUps?.reading.hearing === 'unclear' && liveUps.reading.status.includes('OFF')
 }
 
 /**
@@ -59,7 +59,7 @@ export function reportsOutputOff(now: LiveUpsState | undefined): boolean {
  * counts as on battery until the battery has certainly run out. If it stops responding on mains, it is unknown for as
  * long as a power failure may be starting.
  */
-export function powerSourceOf(state: State, unit: UpsUnitPolicy, now: At): UpsPowerSource {
+export function getPowerSource(state: State, unit: UpsUnitPolicy, now: Instant): UpsPowerSource {
   const row = state.upsUnits[unit.name]
   if (row === undefined) return 'unknown'
   if (hasFreshStatus(state, unit, now)) return row.supply
@@ -78,17 +78,19 @@ export function powerSourceOf(state: State, unit: UpsUnitPolicy, now: At): UpsPo
  * Another UPS can confirm that mains is present; otherwise this is assumed after a further delay. The wait is also
  * measured from the start of this process, because the clock may have jumped.
  */
-export function whyUpsNoLongerBlocks(state: State, unit: UpsUnitPolicy, now: At): string | undefined {
+export function getUpsUnblockReason(state: State, unit: UpsUnitPolicy, now: Instant): string | undefined {
   const silentSince = state.upsNow[unit.name]?.silentSince
-  if (silentSince === undefined || powerSourceOf(state, unit, now) !== 'unknown') return undefined
+  if (silentSince === undefined || getPowerSource(state, unit, now) !== 'unknown') return undefined
   const row = state.upsUnits[unit.name]
-  const ownMs = elapsedMs(silentSince, now)
-  const noReplyMs = Math.max(ownMs, row === undefined ? 0 : elapsedMs(row.lastReplyAt, now))
+  const observedSilenceMs = elapsedMs(silentSince, now)
+  const noReplyMs = Math.max(observedSilenceMs, row === undefined ? 0 : elapsedMs(row.lastReplyAt, now))
   const emptyMs = batteryEmptyAfterMs(row)
-  if (ownMs <= UNRESPONSIVE_UPS_BLOCK_MS || noReplyMs <= emptyMs) return undefined
+  if (observedSilenceMs <= UNRESPONSIVE_UPS_BLOCK_MS || noReplyMs <= emptyMs) return undefined
   const others = state.policy.ups?.units ?? []
-  const witness = others.find((one) => hasFreshStatus(state, one, now) && powerSourceOf(state, one, now) === 'mains')
-  if (witness !== undefined) return `UPS ${witness.name} is on mains power`
+  const upsOnMains = others.find(
+    (other) => hasFreshStatus(state, other, now) && getPowerSource(state, other, now) === 'mains',
+  )
+  if (upsOnMains !== undefined) return `UPS ${upsOnMains.name} is on mains power`
   return noReplyMs > emptyMs + UNCONFIRMED_MAINS_WAIT_MS ? 'nothing indicates a power failure' : undefined
 }
 
@@ -101,13 +103,13 @@ function batteryEmptyAfterMs({ runtimeMs }: Partial<StoredUpsState> = {}): numbe
  * Reports whether a UPS delivers mains power, so that a host with redundant supplies needs no other. A UPS that is off,
  * or has not responded within its `deadMs`, does not count.
  */
-function deliversMains(state: State, policy: UpsPolicy, name: string, now: At): boolean {
-  const unit = upsPolicyOf(policy, name)
-  const known = state.upsNow[name]
-  if (unit === undefined || statusReadingOf(known)?.status.includes('OFF') === true) return false
+function deliversMains(state: State, policy: UpsPolicy, name: string, now: Instant): boolean {
+  const unit = findUpsUnitPolicy(policy, name)
+  const liveUps = state.upsNow[name]
+  if (unit === undefined || getStatusReading(liveUps)?.status.includes('OFF') === true) return false
   const supply = state.upsUnits[name]?.supply
   if (hasFreshStatus(state, unit, now)) return supply === 'mains'
-  const silentSince = known?.silentSince
+  const silentSince = liveUps?.silentSince
   return supply === 'mains' && (silentSince === undefined || elapsedMs(silentSince, now) <= unit.deadMs)
 }
 
@@ -115,41 +117,42 @@ function deliversMains(state: State, policy: UpsPolicy, name: string, now: At): 
  * Returns the host's UPSes that are on battery. The list is empty if the host has `onBatteryWhen: all` and another of
  * its UPSes still delivers mains power.
  */
-export function upsesOnBatteryOf(
+export function listUpsesOnBattery(
   state: State,
   policy: UpsPolicy,
   host: UpsHostPolicy,
-  now: At,
+  now: Instant,
 ): readonly StoredUpsState[] {
   const rows: StoredUpsState[] = []
   for (const name of host.units) {
-    const unit = upsPolicyOf(policy, name)
+    const unit = findUpsUnitPolicy(policy, name)
     const row = state.upsUnits[name]
-    if (unit !== undefined && row !== undefined && powerSourceOf(state, unit, now) === 'battery') rows.push(row)
+    if (unit !== undefined && row !== undefined && getPowerSource(state, unit, now) === 'battery') rows.push(row)
   }
-  const isCarried = host.onBatteryWhen === 'all' && host.units.some((name) => deliversMains(state, policy, name, now))
-  return isCarried ? [] : rows
+  const hasRedundantMains =
+    host.onBatteryWhen === 'all' && host.units.some((name) => deliversMains(state, policy, name, now))
+  return hasRedundantMains ? [] : rows
 }
 
-export function onBattery(state: State, policy: UpsPolicy, host: UpsHostPolicy, now: At): boolean {
-  return upsesOnBatteryOf(state, policy, host, now).length > 0
+export function isHostOnBattery(state: State, policy: UpsPolicy, host: UpsHostPolicy, now: Instant): boolean {
+  return listUpsesOnBattery(state, policy, host, now).length > 0
 }
 
 /** Reports whether any UPS is on battery, in which case the power failure plan takes precedence over recovery. */
-export function anyOnBattery(state: State, now: At): boolean {
+export function isAnyUpsOnBattery(state: State, now: Instant): boolean {
   const units = state.policy.ups?.units ?? []
-  return units.some((unit) => powerSourceOf(state, unit, now) === 'battery')
+  return units.some((unit) => getPowerSource(state, unit, now) === 'battery')
 }
 
 /**
  * Returns the UPSes whose power source is unknown and that still block recovery. A UPS that reports `OFF` without
  * having been on battery is excluded: that has its own alert, and some models report it permanently.
  */
-export function upsesInUnknownState(state: State, now: At): readonly string[] {
+export function upsesInUnknownState(state: State, now: Instant): readonly string[] {
   const units = state.policy.ups?.units ?? []
   return units
-    .filter((unit) => powerSourceOf(state, unit, now) === 'unknown' && !reportsOutputOff(state.upsNow[unit.name]))
-    .filter((unit) => whyUpsNoLongerBlocks(state, unit, now) === undefined)
+    .filter((unit) => getPowerSource(state, unit, now) === 'unknown' && !reportsOutputOff(state.upsNow[unit.name]))
+    .filter((unit) => getUpsUnblockReason(state, unit, now) === undefined)
     .map(({ name }) => name)
 }
 
@@ -159,14 +162,16 @@ export function upsesInUnknownState(state: State, now: At): readonly string[] {
  * on bypass or have been unreachable for longer than their batteries last. In that case, upsd may run on a host that
  * has yet to be started.
  */
-export function mainsConfirmation(
+export function getMainsConfirmation(
   state: State,
   policy: UpsPolicy,
   outage: PowerOutage,
-  now: At,
+  now: Instant,
 ): 'said' | 'awaited' | 'nobody' {
-  const drained = policy.units.filter(({ name }) => outage.units[name] !== undefined)
-  const heard = (drained.length === 0 ? policy.units : drained).filter((unit) => hasFreshStatus(state, unit, now))
-  if (heard.some(({ name }) => state.upsNow[name]?.heard?.status.includes('OL') === true)) return 'said'
-  return heard.some(({ name }) => state.upsUnits[name]?.supply === 'unknown') ? 'awaited' : 'nobody'
+  const affectedUnits = policy.units.filter(({ name }) => outage.units[name] !== undefined)
+  const respondingUnits = (affectedUnits.length === 0 ? policy.units : affectedUnits).filter((unit) =>
+    hasFreshStatus(state, unit, now),
+  )
+  if (respondingUnits.some(({ name }) => state.upsNow[name]?.heard?.status.includes('OL') === true)) return 'said'
+  return respondingUnits.some(({ name }) => state.upsUnits[name]?.supply === 'unknown') ? 'awaited' : 'nobody'
 }

@@ -35,9 +35,10 @@ const ADVICE: Readonly<Record<RebootCause, string>> = {
  * Returns the advice for a reboot and the cause that the advice addresses. A hung network card takes precedence over
  * the event that ended the hang, unless that was a panic or a hardware error.
  */
-export function adviceFor({ cause, before }: { readonly cause: RebootCause; readonly before?: RebootCause }) {
-  const about = before === 'network-card-hang' && cause !== 'panic' && cause !== 'hardware-error' ? before : cause
-  return { about, text: ADVICE[about] }
+export function getRebootAdvice({ cause, before }: { readonly cause: RebootCause; readonly before?: RebootCause }) {
+  const addressedCause =
+    before === 'network-card-hang' && cause !== 'panic' && cause !== 'hardware-error' ? before : cause
+  return { about: addressedCause, text: ADVICE[addressedCause] }
 }
 
 /** The evidence that would confirm each cause, for cases where several causes leave the same logs. */

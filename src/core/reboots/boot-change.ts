@@ -13,9 +13,11 @@ const MAX_UPTIME_LAG_S = 60
  * Reports whether a node has rebooted since the previous poll, `elapsedMs` ago. It compares boot IDs if both are known.
  * Otherwise it checks whether the uptime decreased, or started over between the two polls.
  */
-export function hasRebootedSince(before: BootObservation, now: BootObservation, elapsedMs: number): boolean {
-  if (before.bootId !== undefined && now.bootId !== undefined) return before.bootId !== now.bootId
-  if (now.uptimeS + UPTIME_TOLERANCE_S < before.uptimeS) return true
+export function hasRebootedSince(previous: BootObservation, current: BootObservation, elapsedMs: number): boolean {
+  if (previous.bootId !== undefined && current.bootId !== undefined) return previous.bootId !== current.bootId
+  if (current.uptimeS + UPTIME_TOLERANCE_S < previous.uptimeS) return true
   const elapsedS = elapsedMs / 1000
-  return now.uptimeS <= elapsedS + UPTIME_TOLERANCE_S && now.uptimeS + MAX_UPTIME_LAG_S < before.uptimeS + elapsedS
+  return (
+    current.uptimeS <= elapsedS + UPTIME_TOLERANCE_S && current.uptimeS + MAX_UPTIME_LAG_S < previous.uptimeS + elapsedS
+  )
 }

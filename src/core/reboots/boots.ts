@@ -1,5 +1,5 @@
-import { cluesIn } from './clues.ts'
-import { firstJournalLine, type JournalLine, msBetweenLines, parseLine } from './journal-line.ts'
+import { firstJournalLine, type JournalLine, msBetweenLines, parseJournalLine } from './journal-line.ts'
+import { findLogMatches } from './log-matches.ts'
 import { KERNEL } from './patterns.ts'
 
 /**
@@ -20,13 +20,13 @@ const BOOT_GAP_MS = 3_000
 /** Splits the lines of consecutive boots into one non-empty list per boot, oldest first. */
 export function splitBoots(lines: readonly string[]): readonly (readonly string[])[] {
   const boots: string[][] = [[]]
-  const borders = new BootBoundaryDetector()
+  const detector = new BootBoundaryDetector()
   for (const text of lines) {
-    const border = borders.look(text)
-    if (border !== 'none' && boots.at(-1)?.length !== 0) {
-      boots.push(border === 'before-it' ? takeLinesOfNextBoot(boots.at(-1) ?? [], text) : [])
+    const boundary = detector.inspect(text)
+    if (boundary !== 'none' && boots.at(-1)?.length !== 0) {
+      boots.push(boundary === 'before-it' ? extractNextBootLines(boots.at(-1) ?? [], text) : [])
     }
-    if (border !== 'it') boots.at(-1)?.push(text)
+    if (boundary !== 'it') boots.at(-1)?.push(text)
   }
   return boots.filter((boot) => boot.length > 0)
 }
@@ -36,19 +36,19 @@ class BootBoundaryDetector {
   #uptimeS = 0
 
   /** Returns `it` if the line is a separator, and `before-it` if it is the first line of a new boot. */
-  look(text: string): 'none' | 'it' | 'before-it' {
+  inspect(text: string): 'none' | 'it' | 'before-it' {
     if (text.startsWith('-- ') && BOOT_SEPARATOR.test(text)) {
       this.#uptimeS = 0
       return 'it'
     }
     if (!POSSIBLE_BOOT_START.test(text)) return 'none'
-    const line = parseLine(text)
+    const line = parseJournalLine(text)
     if (line === undefined || (line.identifier === KERNEL && line.pid !== undefined)) return 'none'
     const { uptimeS } = line
-    const wentBack = uptimeS !== undefined && uptimeS + REORDER_TOLERANCE_S < this.#uptimeS
+    const uptimeDropped = uptimeS !== undefined && uptimeS + REORDER_TOLERANCE_S < this.#uptimeS
     if (uptimeS !== undefined) this.#uptimeS = uptimeS
     // Some readers print no separators, but every boot starts with the kernel's version line.
-    return wentBack || isKernelBanner(line) ? 'before-it' : 'none'
+    return uptimeDropped || isKernelBanner(line) ? 'before-it' : 'none'
   }
 }
 
@@ -57,20 +57,20 @@ const isKernelBanner = ({ identifier, message }: JournalLine) => identifier === 
 /**
  * Removes and returns the trailing lines of `boot` that belong to the next boot, whose first kernel line is `first`.
  */
-function takeLinesOfNextBoot(boot: string[], first: string): string[] {
-  const begin = parseLine(first)
+function extractNextBootLines(boot: string[], firstKernelLine: string): string[] {
+  const bootStart = parseJournalLine(firstKernelLine)
   // Only syslog interleaves boots, and only its lines have both a host and a kernel timestamp.
-  if (begin?.uptimeS === undefined || begin.host === undefined) return []
-  let early = 0
+  if (bootStart?.uptimeS === undefined || bootStart.host === undefined) return []
+  let earlyLineCount = 0
   for (let index = boot.length - 1; index > 0; index -= 1) {
-    const line = parseLine(boot[index] ?? '')
-    const beforeMs = line === undefined ? 0 : msBetweenLines(line, begin)
+    const line = parseJournalLine(boot[index] ?? '')
+    const beforeMs = line === undefined ? 0 : msBetweenLines(line, bootStart)
     if (beforeMs > MAX_KERNEL_BANNER_DELAY_MS || line?.identifier === KERNEL) {
-      const next = parseLine(boot[index + 1] ?? '')
+      const next = parseJournalLine(boot[index + 1] ?? '')
       const isGap = line !== undefined && next !== undefined && msBetweenLines(line, next) >= BOOT_GAP_MS
-      return isGap ? boot.splice(boot.length - early) : []
+      return isGap ? boot.splice(boot.length - earlyLineCount) : []
     }
-    early += 1
+    earlyLineCount += 1
   }
   return []
 }
@@ -95,20 +95,20 @@ export class RecentBootsCollector {
   #boots: BootLineBuffer[] = []
   #currentBoot = new BootLineBuffer([])
 
-  constructor(max = 2) {
-    this.#maxBoots = max
+  constructor(maxBoots = 2) {
+    this.#maxBoots = maxBoots
   }
 
-  take(whole: string): void {
-    const text = whole.length > MAX_LINE_LENGTH ? whole.slice(0, MAX_LINE_LENGTH) : whole
-    const border = this.#boundaryDetector.look(text)
-    if (border !== 'none') {
-      const early = border === 'before-it' ? takeLinesOfNextBoot(this.#currentBoot.end, text) : []
+  take(rawText: string): void {
+    const text = rawText.length > MAX_LINE_LENGTH ? rawText.slice(0, MAX_LINE_LENGTH) : rawText
+    const boundary = this.#boundaryDetector.inspect(text)
+    if (boundary !== 'none') {
+      const earlyLines = boundary === 'before-it' ? extractNextBootLines(this.#currentBoot.end, text) : []
       // Skip text that contains no journal lines, such as a login banner, so that it is not counted as a boot.
       if (this.#currentBoot.hasJournalLines) this.#boots = [...this.#boots, this.#currentBoot].slice(1 - this.#maxBoots)
-      this.#currentBoot = new BootLineBuffer(early)
+      this.#currentBoot = new BootLineBuffer(earlyLines)
     }
-    if (border !== 'it') this.#currentBoot.take(text)
+    if (boundary !== 'it') this.#currentBoot.take(text)
   }
 
   /** Returns one non-empty list of lines per boot, oldest first. */
@@ -118,7 +118,7 @@ export class RecentBootsCollector {
 }
 
 /** Copies a string, because a slice would keep its whole parent string in memory. */
-const detachedCopyOf = (text: string) => JSON.parse(JSON.stringify(text)) as string
+const cloneString = (text: string) => JSON.parse(JSON.stringify(text)) as string
 
 class BootLineBuffer {
   readonly #firstLines: string[] = []
@@ -140,15 +140,15 @@ class BootLineBuffer {
   take(text: string): void {
     this.end.push(text)
     if (this.end.length < 2 * MAX_LINES) return
-    const old = this.end.slice(0, MAX_LINES)
+    const evictedLines = this.end.slice(0, MAX_LINES)
     this.end = this.end.slice(MAX_LINES)
     if (this.#firstLines.length === 0) {
-      this.#firstLines.push(...old)
+      this.#firstLines.push(...evictedLines)
       return
     }
-    const clues = cluesIn(old.filter((line) => HA_PROGRAM_PATTERN.test(line))).map(({ line }) =>
-      detachedCopyOf(line.text),
+    const haLines = findLogMatches(evictedLines.filter((line) => HA_PROGRAM_PATTERN.test(line))).map(({ line }) =>
+      cloneString(line.text),
     )
-    this.#olderHaLines = [...this.#olderHaLines, ...clues].slice(-MAX_OLDER_HA_LINES)
+    this.#olderHaLines = [...this.#olderHaLines, ...haLines].slice(-MAX_OLDER_HA_LINES)
   }
 }

@@ -1,9 +1,9 @@
 import fc from 'fast-check'
 import { describe, expect, it } from 'vitest'
+import { mergeBootLogTail } from './boot-log-tail.ts'
 import { splitBoots } from './boots.ts'
 import { classifyReboot } from './classify.ts'
-import { parseLine } from './journal-line.ts'
-import { mergeBootLogTail } from './one-record.ts'
+import { parseJournalLine } from './journal-line.ts'
 import type { BootRecord } from './types.ts'
 
 /** These are all the messages that indicate a cause. They mean nothing if another program logs them. */
@@ -110,8 +110,8 @@ describe('merging the journal and its copy', () => {
         const expected =
           disk.length === 0 ? copy : lines.slice(0, Math.max(disk.length, Math.min(Math.max(from, to), lines.length)))
         expect(end?.lines ?? []).toEqual(expected)
-        if (disk.length > 0) expect(end?.sourceOf(disk.length - 1)).toBe('previous')
-        if (expected.length > disk.length) expect(end?.sourceOf(expected.length - 1)).toBe('copy')
+        if (disk.length > 0) expect(end?.getLineSource(disk.length - 1)).toBe('previous')
+        if (expected.length > disk.length) expect(end?.getLineSource(expected.length - 1)).toBe('copy')
       }),
     )
   })
@@ -142,6 +142,6 @@ describe('boots in a row', () => {
   it('a program that imitates the kernel never starts a new boot', () => {
     const lines = ['Nov 20 18:00:00 pve1 a: x', 'Nov 20 18:00:00 pve1 kernel[9]: Linux version 6.1', '-- Reboot -- not']
     expect(splitBoots(lines)).toEqual([lines])
-    expect(parseLine(lines[1] ?? '')?.pid).toBe(9)
+    expect(parseJournalLine(lines[1] ?? '')?.pid).toBe(9)
   })
 })

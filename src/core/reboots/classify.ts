@@ -1,7 +1,15 @@
-import { cluesIn, lastClue } from './clues.ts'
+import { type BootLogTail, mergeBootLogTail } from './boot-log-tail.ts'
+import {
+  detectHardwareError,
+  diagnoseFromExternalEvidence,
+  diagnoseFromNetconsole,
+  diagnoseFromPstore,
+  findEarlyBootMatches,
+  findPeerFenceLine,
+} from './external-evidence.ts'
 import { detectHungCard } from './hung-card.ts'
-import { JOURNAL_RULES, watchdogWasOpen } from './journal-rules.ts'
-import { type BootLogTail, mergeBootLogTail } from './one-record.ts'
+import { JOURNAL_RULES, wasWatchdogOpen } from './journal-rules.ts'
+import { findLastMatch, findLogMatches } from './log-matches.ts'
 import {
   type Confidence,
   type EvidenceLine,
@@ -11,53 +19,45 @@ import {
   type RebootEvidence,
   type RebootVerdict,
 } from './types.ts'
-import {
-  detectHardwareError,
-  diagnoseFromExternalEvidence,
-  diagnoseFromNetconsole,
-  diagnoseFromPstore,
-  earlyCluesOfNextBoot,
-  findPeerFenceLine,
-} from './witnesses.ts'
 
 /**
  * Determines why a node rebooted, without claiming more than the evidence shows. If several causes would leave the same
  * journal, the result is `abrupt-undetermined` and lists the evidence that would distinguish them.
  */
-export function classifyReboot(given: RebootEvidence): RebootVerdict {
-  const end = mergeBootLogTail(given)
-  const evidence = withInferredHaState(given, end)
-  const card = end && detectHungCard(end)
-  const hang = card?.diagnosis
-  const findings = withHungCard(candidateDiagnoses(evidence, end), hang)
+export function classifyReboot(rawEvidence: RebootEvidence): RebootVerdict {
+  const tail = mergeBootLogTail(rawEvidence)
+  const evidence = withInferredHaState(rawEvidence, tail)
+  const hungCard = tail && detectHungCard(tail)
+  const hang = hungCard?.diagnosis
+  const findings = withHungCard(listCandidateDiagnoses(evidence, tail), hang)
   // Prefer a cause that is certain to one that is only probable, regardless of its source.
   const best = findings.find(({ confidence }) => confidence === 'certain') ?? findings[0]
   // A hung card does not reset a node by itself, so the verdict mentions it even if another cause ended the boot.
-  const verdictOf = (finding: RebootDiagnosis, before?: RebootCause) => {
-    if (card === undefined || (card.diagnosis.confidence === 'possible' && best !== hang))
+  const toVerdict = (finding: RebootDiagnosis, before?: RebootCause) => {
+    if (hungCard === undefined || (hungCard.diagnosis.confidence === 'possible' && best !== hang))
       return buildVerdict(evidence, finding, before === undefined ? {} : { before })
-    const lines = [...new Set([...finding.lines, ...card.diagnosis.lines])]
+    const lines = [...new Set([...finding.lines, ...hungCard.diagnosis.lines])]
     const verdict = buildVerdict(
       evidence,
       { ...finding, lines },
-      finding === hang ? {} : { before: card.diagnosis.cause },
+      finding === hang ? {} : { before: hungCard.diagnosis.cause },
     )
-    return { ...verdict, sentence: `${verdict.sentence} ${card.sentence}` }
+    return { ...verdict, sentence: `${verdict.sentence} ${hungCard.sentence}` }
   }
-  const own = evidence.also.ownCycle
-  if (own !== undefined) {
-    const line: EvidenceLine = { source: 'watchdog', text: `${own.reason} (operation ${own.operation})` }
+  const ownCycle = evidence.also.ownCycle
+  if (ownCycle !== undefined) {
+    const line: EvidenceLine = { source: 'watchdog', text: `${ownCycle.reason} (operation ${ownCycle.operation})` }
     const finding: RebootDiagnosis = {
       cause: 'own-cycle',
       confidence: 'certain',
       lines: [line, ...(best?.lines ?? [])],
     }
-    return verdictOf(finding, best === undefined || isExternalCause(best) ? undefined : best.cause)
+    return toVerdict(finding, best === undefined || isExternalCause(best) ? undefined : best.cause)
   }
-  if (best === undefined) return undeterminedVerdict(evidence, end)
-  const earlier = isExternalCause(best) ? findings.find((finding) => !isExternalCause(finding)) : undefined
-  if (earlier === undefined) return verdictOf(best)
-  return verdictOf({ ...best, lines: [...best.lines, ...earlier.lines] }, earlier.cause)
+  if (best === undefined) return buildUndeterminedVerdict(evidence, tail)
+  const earlierFinding = isExternalCause(best) ? findings.find((finding) => !isExternalCause(finding)) : undefined
+  if (earlierFinding === undefined) return toVerdict(best)
+  return toVerdict({ ...best, lines: [...best.lines, ...earlierFinding.lines] }, earlierFinding.cause)
 }
 
 /**
@@ -72,29 +72,34 @@ function withHungCard(findings: readonly RebootDiagnosis[], hang: RebootDiagnosi
 /** Reports whether the cause is an external power cut or reset, which may have followed an earlier problem. */
 const isExternalCause = ({ cause }: RebootDiagnosis) => cause === 'power-loss' || cause === 'hard-reset'
 
-function candidateDiagnoses(evidence: RebootEvidence, end: BootLogTail | undefined): readonly RebootDiagnosis[] {
-  const recorded = end === undefined ? [] : JOURNAL_RULES.map((rule) => rule(end, evidence))
-  const heard = diagnoseFromPstore(evidence) ?? diagnoseFromNetconsole(evidence)
-  const all = [...recorded, heard, detectHardwareError(evidence), diagnoseFromExternalEvidence(evidence)].filter(
-    (finding) => finding !== undefined,
-  )
-  return heard?.cause === 'watchdog-reset' ? all.map((finding) => confirmWithKernelEvidence(finding, heard)) : all
+function listCandidateDiagnoses(evidence: RebootEvidence, tail: BootLogTail | undefined): readonly RebootDiagnosis[] {
+  const journalDiagnoses = tail === undefined ? [] : JOURNAL_RULES.map((rule) => rule(tail, evidence))
+  const kernelDiagnosis = diagnoseFromPstore(evidence) ?? diagnoseFromNetconsole(evidence)
+  const diagnoses = [
+    ...journalDiagnoses,
+    kernelDiagnosis,
+    detectHardwareError(evidence),
+    diagnoseFromExternalEvidence(evidence),
+  ].filter((finding) => finding !== undefined)
+  return kernelDiagnosis?.cause === 'watchdog-reset'
+    ? diagnoses.map((finding) => confirmWithKernelEvidence(finding, kernelDiagnosis))
+    : diagnoses
 }
 
 /**
  * Upgrades a diagnosis to certain if the journal shows why the watchdog was not fed and the kernel confirms that it
  * fired.
  */
-function confirmWithKernelEvidence(finding: RebootDiagnosis, heard: RebootDiagnosis): RebootDiagnosis {
-  const starved = finding.cause === 'quorum-loss-fence' || finding.cause === 'ha-client-expired'
-  if (!starved || finding.confidence === 'certain' || heard.confidence !== 'certain') return finding
-  return { ...finding, confidence: 'certain', lines: [...finding.lines, ...heard.lines] }
+function confirmWithKernelEvidence(finding: RebootDiagnosis, kernelDiagnosis: RebootDiagnosis): RebootDiagnosis {
+  const isWatchdogExpiry = finding.cause === 'quorum-loss-fence' || finding.cause === 'ha-client-expired'
+  if (!isWatchdogExpiry || finding.confidence === 'certain' || kernelDiagnosis.confidence !== 'certain') return finding
+  return { ...finding, confidence: 'certain', lines: [...finding.lines, ...kernelDiagnosis.lines] }
 }
 
 /** Fills in whether HA was active on the node, using its journal or its peers. */
-function withInferredHaState(evidence: RebootEvidence, end: BootLogTail | undefined): RebootEvidence {
+function withInferredHaState(evidence: RebootEvidence, tail: BootLogTail | undefined): RebootEvidence {
   if (evidence.also.haActive !== undefined) return evidence
-  const wasOpen = end !== undefined && !end.endMissing && watchdogWasOpen(end)
+  const wasOpen = tail !== undefined && !tail.endMissing && wasWatchdogOpen(tail)
   if (!wasOpen && findPeerFenceLine(evidence) === undefined) return evidence
   return { ...evidence, also: { ...evidence.also, haActive: true } }
 }
@@ -102,28 +107,28 @@ function withInferredHaState(evidence: RebootEvidence, end: BootLogTail | undefi
 /** The causes that cannot be told apart from the journal, because its last 30 seconds never reach the disk. */
 const UNLOGGED_CAUSES: readonly RebootCause[] = ['power-loss', 'panic', 'hard-reset', 'watchdog-reset', 'host-stall']
 
-function undeterminedVerdict(evidence: RebootEvidence, end: BootLogTail | undefined): RebootVerdict {
-  const peers = findPeerFenceLine(evidence)
-  const seen = peers === undefined ? [] : [peers]
-  if (end === undefined || end.endMissing) {
+function buildUndeterminedVerdict(evidence: RebootEvidence, tail: BootLogTail | undefined): RebootVerdict {
+  const peerFenceLine = findPeerFenceLine(evidence)
+  const peerLines = peerFenceLine === undefined ? [] : [peerFenceLine]
+  if (tail === undefined || tail.endMissing) {
     return buildVerdict(evidence, {
       cause: 'cannot-tell',
       confidence: 'possible',
-      lines: [...abruptShutdownEvidence(evidence), ...seen],
+      lines: [...findAbruptShutdownEvidence(evidence), ...peerLines],
     })
   }
   const lines: EvidenceLine[] = [
-    { source: end.sourceOf(end.lines.length - 1), text: end.lines.at(-1) ?? '' },
-    ...abruptShutdownEvidence(evidence),
-    ...seen,
+    { source: tail.getLineSource(tail.lines.length - 1), text: tail.lines.at(-1) ?? '' },
+    ...findAbruptShutdownEvidence(evidence),
+    ...peerLines,
   ]
   const couldBe = UNLOGGED_CAUSES.filter((cause) => cause !== 'watchdog-reset' || evidence.also.haActive !== false)
   return buildVerdict(evidence, { cause: 'abrupt-undetermined', confidence: 'possible', lines }, { couldBe })
 }
 
 /** Returns the lines of the next boot that show that the previous one ended abruptly. */
-function abruptShutdownEvidence(evidence: RebootEvidence): EvidenceLine[] {
-  return earlyCluesOfNextBoot(evidence)
+function findAbruptShutdownEvidence(evidence: RebootEvidence): EvidenceLine[] {
+  return findEarlyBootMatches(evidence)
     .filter(({ kind }) => kind === 'recovered-disk' || kind === 'journal-unclean' || kind === 'pstore')
     .map(({ line }) => ({ source: 'current', text: line.text }))
 }
@@ -131,14 +136,14 @@ function abruptShutdownEvidence(evidence: RebootEvidence): EvidenceLine[] {
 function buildVerdict(
   evidence: RebootEvidence,
   finding: RebootDiagnosis,
-  more: { readonly before?: RebootCause; readonly couldBe?: readonly RebootCause[] } = {},
+  details: { readonly before?: RebootCause; readonly couldBe?: readonly RebootCause[] } = {},
 ): RebootVerdict {
   return {
     ...finding,
     couldBe: [],
-    ...more,
-    sentence: describeDiagnosis(evidence.node, finding, more),
-    missing: missingEvidence(evidence, finding),
+    ...details,
+    sentence: describeDiagnosis(evidence.node, finding, details),
+    missing: listMissingEvidence(evidence, finding),
   }
 }
 
@@ -148,12 +153,12 @@ function describeDiagnosis(
   { cause, confidence }: RebootDiagnosis,
   { before, couldBe = [] }: { readonly before?: RebootCause; readonly couldBe?: readonly RebootCause[] },
 ): string {
-  const what = `${node}: ${REBOOT_CAUSES[cause]}`
+  const summary = `${node}: ${REBOOT_CAUSES[cause]}`
   // The description of an unknown cause already states the uncertainty.
-  const sure = isUnknownCause(cause) ? '' : CONFIDENCE_NOTES[confidence]
-  const earlier = before === undefined ? '' : ` Before that: ${REBOOT_CAUSES[before]}`
-  const choices = couldBe.length === 0 ? '' : ` Possible causes: ${couldBe.map(formatCause).join(', ')}.`
-  return `${what}${sure}${earlier}${choices}`
+  const confidenceNote = isUnknownCause(cause) ? '' : CONFIDENCE_NOTES[confidence]
+  const earlierCauseNote = before === undefined ? '' : ` Before that: ${REBOOT_CAUSES[before]}`
+  const possibleCausesNote = couldBe.length === 0 ? '' : ` Possible causes: ${couldBe.map(formatCause).join(', ')}.`
+  return `${summary}${confidenceNote}${earlierCauseNote}${possibleCausesNote}`
 }
 
 const CONFIDENCE_NOTES: Readonly<Record<Confidence, string>> = {
@@ -171,7 +176,7 @@ const formatCause = (cause: RebootCause) => cause.replaceAll('-', ' ')
  * Lists the missing evidence that would have helped to determine why the node rebooted. The list is empty if the cause
  * is certain.
  */
-function missingEvidence(evidence: RebootEvidence, { cause, confidence }: RebootDiagnosis): string[] {
+function listMissingEvidence(evidence: RebootEvidence, { cause, confidence }: RebootDiagnosis): string[] {
   if (confidence === 'certain') return []
   const { previous, copy, current, also } = evidence
   const missing: string[] = []
@@ -180,7 +185,7 @@ function missingEvidence(evidence: RebootEvidence, { cause, confidence }: Reboot
   else if (previous.endMissing) missing.push('the end of the previous boot’s journal')
   if (copy === undefined) missing.push('the watchdog’s copy of the journal’s last lines')
   if (also.netconsole === undefined) missing.push('netconsole, which sends the kernel’s last messages off the machine')
-  if (lastClue(cluesIn(current?.lines ?? []), 'pstore') !== undefined)
+  if (findLastMatch(findLogMatches(current?.lines ?? []), 'pstore') !== undefined)
     missing.push('the kernel messages that pstore saved in /var/lib/systemd/pstore on the node')
   if (!isUnknownCause(cause)) return missing
   if (current === undefined) missing.push('the start of the current boot’s journal')

@@ -1,5 +1,5 @@
 import { expect, test } from 'vitest'
-import { adviceFor } from './advice.ts'
+import { getRebootAdvice } from './advice.ts'
 import { classifyReboot } from './classify.ts'
 import type { ExternalEvidence } from './types.ts'
 
@@ -36,7 +36,7 @@ test.each<[string, string[], ExternalEvidence]>([
   const verdict = why([...hangs(30), ...more], also)
   expect(verdict).toMatchObject({ cause, before: 'network-card-hang' })
   expect(verdict.lines.filter(({ text }) => text.includes('Unit Hang'))).toHaveLength(2)
-  expect(adviceFor(verdict).text).toContain('offloads')
+  expect(getRebootAdvice(verdict).text).toContain('offloads')
 })
 
 test('tasks that block during a lasting hang are its result, but a single timeout does not explain a lockup', () => {

@@ -55,39 +55,39 @@ type ParsedTimestamp = {
   readonly timeMs: number
   readonly length: number
   readonly uptimeS?: number
-  readonly ofDmesg?: true
+  readonly isFromDmesg?: true
 }
 
 /** Parses a journal or syslog line. Returns undefined for other text, such as `-- Boot ... --` or a login banner. */
-export function parseLine(text: string): JournalLine | undefined {
-  const level = LOG_LEVEL_PREFIX.exec(text)?.[0].length ?? 0
-  const stamp = parseTimestamp(level === 0 ? text : text.slice(level))
-  if (stamp === undefined) return undefined
-  const { timeMs, uptimeS, ofDmesg } = stamp
-  const rest = text.slice(level + stamp.length)
-  const sayer =
-    ofDmesg === true ? null : (uptimeS === undefined ? HOST_AND_PROGRAM : STRICT_HOST_AND_PROGRAM).exec(rest)
-  if (sayer === null) {
-    if (ofDmesg !== true && uptimeS === undefined) return undefined
+export function parseJournalLine(text: string): JournalLine | undefined {
+  const prefixLength = LOG_LEVEL_PREFIX.exec(text)?.[0].length ?? 0
+  const timestamp = parseTimestamp(prefixLength === 0 ? text : text.slice(prefixLength))
+  if (timestamp === undefined) return undefined
+  const { timeMs, uptimeS, isFromDmesg } = timestamp
+  const rest = text.slice(prefixLength + timestamp.length)
+  const header =
+    isFromDmesg === true ? null : (uptimeS === undefined ? HOST_AND_PROGRAM : STRICT_HOST_AND_PROGRAM).exec(rest)
+  if (header === null) {
+    if (isFromDmesg !== true && uptimeS === undefined) return undefined
     return { text, timeMs, identifier: KERNEL, message: rest, uptimeS }
   }
-  const [whole, host, identifier = '', pid] = sayer
-  const message = rest.slice(whole.length)
-  const own = identifier === KERNEL && pid === undefined ? KERNEL_TIMESTAMP.exec(message) : null
-  const since = own === null ? uptimeS : Number(own[1])
+  const [headerText, host, identifier = '', pid] = header
+  const message = rest.slice(headerText.length)
+  const kernelTimestamp = identifier === KERNEL && pid === undefined ? KERNEL_TIMESTAMP.exec(message) : null
+  const lineUptimeS = kernelTimestamp === null ? uptimeS : Number(kernelTimestamp[1])
   return {
     text,
     timeMs,
     host,
-    identifier: programNameOf(identifier),
+    identifier: toProgramName(identifier),
     ...(pid === undefined ? {} : { pid: Number(pid) }),
-    message: own === null ? message : message.slice(own[0].length),
-    uptimeS: since,
+    message: kernelTimestamp === null ? message : message.slice(kernelTimestamp[0].length),
+    uptimeS: lineUptimeS,
   }
 }
 
 /** Maps a unit name to its program name, because `-o with-unit` prints the unit instead. */
-function programNameOf(identifier: string): string {
+function toProgramName(identifier: string): string {
   if (identifier === 'init.scope') return 'systemd'
   if (identifier === 'pve-cluster.service') return 'pmxcfs'
   return identifier.endsWith('.service') ? identifier.slice(0, -'.service'.length) : identifier
@@ -100,10 +100,10 @@ function parseTimestamp(text: string): ParsedTimestamp | undefined {
     const iso = ISO_TIMESTAMP.exec(text)
     if (iso !== null) {
       const minutes = Number(iso[10] ?? 0)
-      const zone = Number(iso[9] ?? 0) * 60 + (iso[9]?.startsWith('-') === true ? -minutes : minutes)
-      const timeMs = dateToEpochMs(numericCaptures(iso, 1), iso[8]) - zone * 60_000
+      const offsetMinutes = Number(iso[9] ?? 0) * 60 + (iso[9]?.startsWith('-') === true ? -minutes : minutes)
+      const timeMs = dateToEpochMs(parseNumericCaptures(iso, 1), iso[8]) - offsetMinutes * 60_000
       // Only dmesg uses a comma in ISO timestamps, and it prints no host.
-      return { timeMs, length: iso[0].length, ...(iso[7] === ',' ? { ofDmesg: true as const } : {}) }
+      return { timeMs, length: iso[0].length, ...(iso[7] === ',' ? { isFromDmesg: true as const } : {}) }
     }
     const unix = UNIX_TIMESTAMP.exec(text)
     if (unix !== null) return { timeMs: Number(`${unix[1]}.${unix[2]}`) * 1000, length: unix[0].length }
@@ -112,7 +112,7 @@ function parseTimestamp(text: string): ParsedTimestamp | undefined {
   if (short !== null) {
     const month = parseMonthName(short[1] ?? '')
     if (month === undefined) return undefined
-    const [day, hour, minute, second] = numericCaptures(short, 2)
+    const [day, hour, minute, second] = parseNumericCaptures(short, 2)
     return {
       timeMs: dateToEpochMs([PLACEHOLDER_YEAR, month, day, hour, minute, second], short[6]),
       length: short[0].length,
@@ -121,7 +121,7 @@ function parseTimestamp(text: string): ParsedTimestamp | undefined {
   const full = FULL_TIMESTAMP.exec(text)
   return full === null
     ? undefined
-    : { timeMs: dateToEpochMs(numericCaptures(full, 1), full[7]), length: full[0].length }
+    : { timeMs: dateToEpochMs(parseNumericCaptures(full, 1), full[7]), length: full[0].length }
 }
 
 function parseBracketedTimestamp(text: string): ParsedTimestamp | undefined {
@@ -133,11 +133,11 @@ function parseBracketedTimestamp(text: string): ParsedTimestamp | undefined {
   const dmesg = DMESG_TIMESTAMP.exec(text)
   const month = parseMonthName(dmesg?.[1] ?? '')
   if (dmesg === null || month === undefined) return undefined
-  const [day, hour, minute, second, year] = numericCaptures(dmesg, 2)
-  return { timeMs: dateToEpochMs([year, month, day, hour, minute, second]), length: dmesg[0].length, ofDmesg: true }
+  const [day, hour, minute, second, year] = parseNumericCaptures(dmesg, 2)
+  return { timeMs: dateToEpochMs([year, month, day, hour, minute, second]), length: dmesg[0].length, isFromDmesg: true }
 }
 
-const numericCaptures = (found: RegExpExecArray, from: number) => found.slice(from, from + 6).map(Number)
+const parseNumericCaptures = (found: RegExpExecArray, from: number) => found.slice(from, from + 6).map(Number)
 
 /**
  * Matches terminal escape sequences for colours, links and cursor moves, also as `less`, `cat -v` and rsyslog show
@@ -157,7 +157,7 @@ export function stripControlCharacters(text: string): string {
 /** Returns the first line that parses as a journal line. */
 export function firstJournalLine(lines: readonly string[]): JournalLine | undefined {
   for (const text of lines) {
-    const line = parseLine(text)
+    const line = parseJournalLine(text)
     if (line !== undefined) return line
   }
   return undefined
@@ -165,7 +165,7 @@ export function firstJournalLine(lines: readonly string[]): JournalLine | undefi
 
 export function lastJournalLine(lines: readonly string[]): JournalLine | undefined {
   for (let index = lines.length - 1; index >= 0; index -= 1) {
-    const line = parseLine(lines[index] ?? '')
+    const line = parseJournalLine(lines[index] ?? '')
     if (line !== undefined) return line
   }
   return undefined
@@ -173,13 +173,13 @@ export function lastJournalLine(lines: readonly string[]): JournalLine | undefin
 
 /** The length of the year that is assumed for the short format. */
 const YEAR_MS = 366 * 86_400_000
-export const HALF_A_YEAR_MS = YEAR_MS / 2
+export const HALF_YEAR_MS = YEAR_MS / 2
 
 /** Returns the milliseconds between two lines of a log. The result is negative if the clock went backwards. */
 export function msBetweenLines(from: JournalLine, to: JournalLine): number {
   const ms = to.timeMs - from.timeMs
   // The short format has no year, so 1 January appears to be long before the preceding 31 December.
-  return ms < -HALF_A_YEAR_MS ? ms + YEAR_MS : ms
+  return ms < -HALF_YEAR_MS ? ms + YEAR_MS : ms
 }
 
 /**
@@ -187,9 +187,9 @@ export function msBetweenLines(from: JournalLine, to: JournalLine): number {
  */
 function dateToEpochMs(date: readonly (number | undefined)[], fraction?: string): number {
   const [year = 0, month = 0, day = 0, hour = 0, minute = 0, second = 0] = date
-  const shifted = month <= 2 ? year - 1 : year
-  const era = Math.floor(shifted / 400)
-  const yearOfEra = shifted - era * 400
+  const shiftedYear = month <= 2 ? year - 1 : year
+  const era = Math.floor(shiftedYear / 400)
+  const yearOfEra = shiftedYear - era * 400
   const dayOfYear = Math.floor((153 * (month + (month > 2 ? -3 : 9)) + 2) / 5) + day - 1
   const dayOfEra = yearOfEra * 365 + Math.floor(yearOfEra / 4) - Math.floor(yearOfEra / 100) + dayOfYear
   const days = era * 146_097 + dayOfEra - 719_468

@@ -1,6 +1,6 @@
-import { type Clue, cluesIn, lastClue } from './clues.ts'
-import { parseLine } from './journal-line.ts'
-import { type BootLogTail, evidenceLinesOf } from './one-record.ts'
+import { type BootLogTail, toEvidenceLines } from './boot-log-tail.ts'
+import { parseJournalLine } from './journal-line.ts'
+import { findLastMatch, findLogMatches, type LogMatch } from './log-matches.ts'
 import { KERNEL } from './patterns.ts'
 import type { Confidence, EvidenceLine, RebootDiagnosis, RebootEvidence } from './types.ts'
 
@@ -21,16 +21,11 @@ const STALL_EVIDENCE_WINDOW_MS = 300_000
 const MAX_TRAILING_LINES = 3
 
 /** The rules that examine the boot's own log, ordered from conclusive evidence to mere warning signs. */
-export const JOURNAL_RULES: readonly ((end: BootLogTail, evidence: RebootEvidence) => RebootDiagnosis | undefined)[] = [
-  detectCleanStop,
-  detectPanicOrSysrq,
-  detectSelfFence,
-  inferUnloggedSelfFence,
-  detectStall,
-]
+export const JOURNAL_RULES: readonly ((tail: BootLogTail, evidence: RebootEvidence) => RebootDiagnosis | undefined)[] =
+  [detectCleanStop, detectPanicOrSysrq, detectSelfFence, inferUnloggedSelfFence, detectStall]
 
 /** Returns the confidence of circumstantial evidence, which is lower if the end of the log is missing. */
-function indirectEvidenceConfidence({ endMissing }: BootLogTail): Confidence {
+function getIndirectEvidenceConfidence({ endMissing }: BootLogTail): Confidence {
   return endMissing ? 'possible' : 'probable'
 }
 
@@ -38,90 +33,106 @@ function indirectEvidenceConfidence({ endMissing }: BootLogTail): Confidence {
  * Detects a clean stop from the last log lines. The kernel logs `watchdog did not stop` in that case too, because
  * systemd takes over the watchdog device.
  */
-function detectCleanStop(end: BootLogTail, { current, also }: RebootEvidence): RebootDiagnosis | undefined {
-  const stopped = clueIfAtEndOfLog(end, lastClue(end.clues, 'journal-stopped'))
-  const target = lastClue(end.clues, 'rebooting', 'powering-off')
-  const stands = target !== undefined && (end.beforeEndMs(target) ?? Infinity) < FENCE_EVIDENCE_WINDOW_MS
+function detectCleanStop(tail: BootLogTail, { current, also }: RebootEvidence): RebootDiagnosis | undefined {
+  const journalStop = matchIfAtEndOfLog(tail, findLastMatch(tail.evidence, 'journal-stopped'))
+  const target = findLastMatch(tail.evidence, 'rebooting', 'powering-off')
+  const isTargetRecent = target !== undefined && (tail.timeBeforeEndMs(target) ?? Infinity) < FENCE_EVIDENCE_WINDOW_MS
   // During a shutdown, rsyslog stops long before systemd finishes. A syslog file therefore ends with the reboot request
   // and rsyslog's exit message.
-  const syslog = clueIfAtEndOfLog(end, lastClue(end.clues, 'syslog-stopped'))
-  const isInOrder = stands && (target.line.identifier === 'systemd' || syslog !== undefined)
-  if (stopped === undefined && !isInOrder) return undefined
-  const lines = evidenceLinesOf(end, target, stopped ?? syslog)
-  const confidence = stopped === undefined ? 'probable' : 'certain'
+  const syslogStop = matchIfAtEndOfLog(tail, findLastMatch(tail.evidence, 'syslog-stopped'))
+  const isOrderlyStop = isTargetRecent && (target.line.identifier === 'systemd' || syslogStop !== undefined)
+  if (journalStop === undefined && !isOrderlyStop) return undefined
+  const lines = toEvidenceLines(tail, target, journalStop ?? syslogStop)
+  const confidence = journalStop === undefined ? 'probable' : 'certain'
   if (target?.kind === 'powering-off') return { cause: 'clean-shutdown', confidence, lines }
-  const booted = current === undefined ? undefined : lastClue(cluesIn(current.lines), 'kernel-version')
-  const before = also.kernels?.before ?? kernelVersionOf(lastClue(end.clues, 'kernel-version'))
-  const after = also.kernels?.after ?? kernelVersionOf(booted)
+  const kernelBanner =
+    current === undefined ? undefined : findLastMatch(findLogMatches(current.lines), 'kernel-version')
+  const before = also.kernels?.before ?? parseKernelVersion(findLastMatch(tail.evidence, 'kernel-version'))
+  const after = also.kernels?.after ?? parseKernelVersion(kernelBanner)
   if (before === undefined || after === undefined || before === after)
     return { cause: 'clean-reboot', confidence, lines }
-  const shown: EvidenceLine =
-    booted === undefined
+  const kernelChangeLine: EvidenceLine =
+    kernelBanner === undefined
       ? { source: 'watchdog', text: `The kernel changed from ${before} to ${after}.` }
-      : { source: 'current', text: booted.line.text }
-  return { cause: 'update', confidence, lines: [...lines, shown] }
+      : { source: 'current', text: kernelBanner.line.text }
+  return { cause: 'update', confidence, lines: [...lines, kernelChangeLine] }
 }
 
 /**
  * Returns the log line only if it is among the last ones, because journald logs the same message when it is merely
  * restarted.
  */
-function clueIfAtEndOfLog({ lines }: BootLogTail, clue: Clue | undefined): Clue | undefined {
-  return clue !== undefined && lines.length - clue.index <= MAX_TRAILING_LINES ? clue : undefined
+function matchIfAtEndOfLog({ lines }: BootLogTail, match: LogMatch | undefined): LogMatch | undefined {
+  return match !== undefined && lines.length - match.index <= MAX_TRAILING_LINES ? match : undefined
 }
 
-const kernelVersionOf = (clue: Clue | undefined) => clue?.line.message.split(' ')[2]
+const parseKernelVersion = (match: LogMatch | undefined) => match?.line.message.split(' ')[2]
 
-function detectPanicOrSysrq(end: BootLogTail): RebootDiagnosis | undefined {
+function detectPanicOrSysrq(tail: BootLogTail): RebootDiagnosis | undefined {
   // The kernel logs nothing after a panic or a SysRq reset, so ignore such messages if the log continues after them.
-  const words = end.clues.filter((clue) => (end.beforeEndMs(clue) ?? 0) < FENCE_EVIDENCE_WINDOW_MS)
-  const panic = lastClue(words, 'panic')
-  if (panic !== undefined) return { cause: 'panic', confidence: 'certain', lines: evidenceLinesOf(end, panic) }
-  const reset = lastClue(words, 'sysrq-reset')
-  return reset && { cause: 'hard-reset', confidence: 'certain', lines: evidenceLinesOf(end, reset) }
+  const recentMatches = tail.evidence.filter((match) => (tail.timeBeforeEndMs(match) ?? 0) < FENCE_EVIDENCE_WINDOW_MS)
+  const panic = findLastMatch(recentMatches, 'panic')
+  if (panic !== undefined) return { cause: 'panic', confidence: 'certain', lines: toEvidenceLines(tail, panic) }
+  const reset = findLastMatch(recentMatches, 'sysrq-reset')
+  return reset && { cause: 'hard-reset', confidence: 'certain', lines: toEvidenceLines(tail, reset) }
 }
 
 /** Detects a self-fence from the last messages of watchdog-mux. */
-function detectSelfFence(end: BootLogTail): RebootDiagnosis | undefined {
-  const { clues } = end
+function detectSelfFence(tail: BootLogTail): RebootDiagnosis | undefined {
+  const { evidence } = tail
   // Ignore the messages from before the last restart of watchdog-mux.
-  const since = lastClue(clues, 'mux-started')?.index ?? -1
-  const recent = clues.filter(
-    (clue) => clue.index > since && (end.beforeEndMs(clue) ?? Infinity) < FENCE_EVIDENCE_WINDOW_MS,
+  const muxStartIndex = findLastMatch(evidence, 'mux-started')?.index ?? -1
+  const recentMatches = evidence.filter(
+    (match) => match.index > muxStartIndex && (tail.timeBeforeEndMs(match) ?? Infinity) < FENCE_EVIDENCE_WINDOW_MS,
   )
-  const quorum = findUnrecoveredQuorumLoss(end)
-  const cause = quorum === undefined ? 'ha-client-expired' : 'quorum-loss-fence'
-  const warned = lastClue(recent, 'mux-warned')
-  const expired = lastClue(recent, 'mux-expired')
-  if (expired !== undefined) {
-    const lines = evidenceLinesOf(end, quorum, lastClue(clues, 'lock-lost'), warned, expired)
+  const quorumLoss = findUnrecoveredQuorumLoss(tail)
+  const cause = quorumLoss === undefined ? 'ha-client-expired' : 'quorum-loss-fence'
+  const expiryWarning = findLastMatch(recentMatches, 'mux-warned')
+  const expiry = findLastMatch(recentMatches, 'mux-expired')
+  if (expiry !== undefined) {
+    const lines = toEvidenceLines(tail, quorumLoss, findLastMatch(evidence, 'lock-lost'), expiryWarning, expiry)
     return { cause, confidence: 'certain', lines }
   }
-  const died = lastClue(recent, 'mux-client-died')
-  if (died !== undefined) return { cause: 'ha-client-died', confidence: 'certain', lines: evidenceLinesOf(end, died) }
-  const ended = detectWatchdogMuxExit(end, recent)
-  if (ended !== undefined) return ended
-  if (warned === undefined || (end.beforeEndMs(warned) ?? Infinity) > EXPIRY_WARNING_WINDOW_MS) return undefined
-  return { cause, confidence: indirectEvidenceConfidence(end), lines: evidenceLinesOf(end, quorum, warned) }
+  const clientDeath = findLastMatch(recentMatches, 'mux-client-died')
+  if (clientDeath !== undefined)
+    return { cause: 'ha-client-died', confidence: 'certain', lines: toEvidenceLines(tail, clientDeath) }
+  const muxExit = detectWatchdogMuxExit(tail, recentMatches)
+  if (muxExit !== undefined) return muxExit
+  if (expiryWarning === undefined || (tail.timeBeforeEndMs(expiryWarning) ?? Infinity) > EXPIRY_WARNING_WINDOW_MS)
+    return undefined
+  return {
+    cause,
+    confidence: getIndirectEvidenceConfidence(tail),
+    lines: toEvidenceLines(tail, quorumLoss, expiryWarning),
+  }
 }
 
 /** Detects that watchdog-mux exited without closing the watchdog device, or that the device reset the node. */
-function detectWatchdogMuxExit(end: BootLogTail, recent: readonly Clue[]): RebootDiagnosis | undefined {
-  const exit = lastClue(recent, 'mux-exit-active')
+function detectWatchdogMuxExit(tail: BootLogTail, recentMatches: readonly LogMatch[]): RebootDiagnosis | undefined {
+  const exit = findLastMatch(recentMatches, 'mux-exit-active')
   if (exit !== undefined) {
-    const asked = lastClue(recent, 'mux-terminate')
-    const confidence = asked === undefined ? 'probable' : 'certain'
-    return { cause: 'watchdog-daemon-stopped', confidence, lines: evidenceLinesOf(end, asked, exit) }
+    const terminateRequest = findLastMatch(recentMatches, 'mux-terminate')
+    const confidence = terminateRequest === undefined ? 'probable' : 'certain'
+    return { cause: 'watchdog-daemon-stopped', confidence, lines: toEvidenceLines(tail, terminateRequest, exit) }
   }
-  const open = lastClue(recent, 'device-not-stopped')
-  const killed = lastClue(recent, 'mux-killed')
-  if (killed !== undefined) {
-    return { cause: 'watchdog-daemon-crashed', confidence: 'certain', lines: evidenceLinesOf(end, open, killed) }
+  const deviceLeftOpen = findLastMatch(recentMatches, 'device-not-stopped')
+  const muxKill = findLastMatch(recentMatches, 'mux-killed')
+  if (muxKill !== undefined) {
+    return {
+      cause: 'watchdog-daemon-crashed',
+      confidence: 'certain',
+      lines: toEvidenceLines(tail, deviceLeftOpen, muxKill),
+    }
   }
-  const fired = lastClue(recent, 'softdog-fired')
-  if (fired !== undefined) return { cause: 'watchdog-reset', confidence: 'certain', lines: evidenceLinesOf(end, fired) }
-  if (open === undefined || hasOnlyKernelLines(end)) return undefined
-  return { cause: 'watchdog-reset', confidence: indirectEvidenceConfidence(end), lines: evidenceLinesOf(end, open) }
+  const softdogReset = findLastMatch(recentMatches, 'softdog-fired')
+  if (softdogReset !== undefined)
+    return { cause: 'watchdog-reset', confidence: 'certain', lines: toEvidenceLines(tail, softdogReset) }
+  if (deviceLeftOpen === undefined || hasOnlyKernelLines(tail)) return undefined
+  return {
+    cause: 'watchdog-reset',
+    confidence: getIndirectEvidenceConfidence(tail),
+    lines: toEvidenceLines(tail, deviceLeftOpen),
+  }
 }
 
 /**
@@ -129,45 +140,53 @@ function detectWatchdogMuxExit(end: BootLogTail, recent: readonly Clue[]): Reboo
  * could also come from a clean shutdown.
  */
 function hasOnlyKernelLines({ lines }: BootLogTail): boolean {
-  return lines.every((text) => (parseLine(text)?.identifier ?? KERNEL) === KERNEL)
+  return lines.every((text) => (parseJournalLine(text)?.identifier ?? KERNEL) === KERNEL)
 }
 
-export function findUnrecoveredQuorumLoss({ clues }: BootLogTail): Clue | undefined {
-  const lost = lastClue(clues, 'quorum-lost')
-  const back = lastClue(clues, 'quorum-back')
-  return lost !== undefined && (back === undefined || back.index < lost.index) ? lost : undefined
+export function findUnrecoveredQuorumLoss({ evidence }: BootLogTail): LogMatch | undefined {
+  const quorumLoss = findLastMatch(evidence, 'quorum-lost')
+  const quorumRegained = findLastMatch(evidence, 'quorum-back')
+  return quorumLoss !== undefined && (quorumRegained === undefined || quorumRegained.index < quorumLoss.index)
+    ? quorumLoss
+    : undefined
 }
 
 /**
  * Infers that the node's watchdog reset it if the node had recently lost quorum while HA was active. This is needed
  * because older versions of watchdog-mux do not flush their expiry message to disk.
  */
-function inferUnloggedSelfFence(end: BootLogTail, { also }: RebootEvidence): RebootDiagnosis | undefined {
-  const quorum = findUnrecoveredQuorumLoss(end)
-  if (quorum === undefined || (end.beforeEndMs(quorum) ?? Infinity) > QUORUM_LOSS_WINDOW_MS) return undefined
-  if (!watchdogWasOpen(end) && also.haActive !== true) return undefined
-  const lines = evidenceLinesOf(end, lastClue(end.clues, 'ha-active'), quorum, lastClue(end.clues, 'lock-lost'))
-  return { cause: 'quorum-loss-fence', confidence: indirectEvidenceConfidence(end), lines }
+function inferUnloggedSelfFence(tail: BootLogTail, { also }: RebootEvidence): RebootDiagnosis | undefined {
+  const quorumLoss = findUnrecoveredQuorumLoss(tail)
+  if (quorumLoss === undefined || (tail.timeBeforeEndMs(quorumLoss) ?? Infinity) > QUORUM_LOSS_WINDOW_MS)
+    return undefined
+  if (!wasWatchdogOpen(tail) && also.haActive !== true) return undefined
+  const lines = toEvidenceLines(
+    tail,
+    findLastMatch(tail.evidence, 'ha-active'),
+    quorumLoss,
+    findLastMatch(tail.evidence, 'lock-lost'),
+  )
+  return { cause: 'quorum-loss-fence', confidence: getIndirectEvidenceConfidence(tail), lines }
 }
 
 /**
  * Reports whether the log shows that the LRM left its watchdog open. The CRM's watchdog does not fire on quorum loss.
  */
-export function watchdogWasOpen({ clues }: BootLogTail): boolean {
-  const ofLrm = clues.filter(({ line }) => line.identifier === 'pve-ha-lrm')
-  const opened = lastClue(ofLrm, 'ha-active')
-  const closed = lastClue(ofLrm, 'ha-closed')
-  return opened !== undefined && (closed === undefined || closed.index < opened.index)
+export function wasWatchdogOpen({ evidence }: BootLogTail): boolean {
+  const lrmMatches = evidence.filter(({ line }) => line.identifier === 'pve-ha-lrm')
+  const lastOpen = findLastMatch(lrmMatches, 'ha-active')
+  const lastClose = findLastMatch(lrmMatches, 'ha-closed')
+  return lastOpen !== undefined && (lastClose === undefined || lastClose.index < lastOpen.index)
 }
 
-function detectStall(end: BootLogTail): RebootDiagnosis | undefined {
-  const blocked = end.clues.filter((clue) => {
-    return clue.kind === 'stall' && (end.beforeEndMs(clue) ?? Infinity) < STALL_EVIDENCE_WINDOW_MS
+function detectStall(tail: BootLogTail): RebootDiagnosis | undefined {
+  const stalls = tail.evidence.filter((match) => {
+    return match.kind === 'stall' && (tail.timeBeforeEndMs(match) ?? Infinity) < STALL_EVIDENCE_WINDOW_MS
   })
-  if (blocked.length === 0) return undefined
+  if (stalls.length === 0) return undefined
   return {
     cause: 'host-stall',
-    confidence: indirectEvidenceConfidence(end),
-    lines: evidenceLinesOf(end, ...blocked.slice(-3)),
+    confidence: getIndirectEvidenceConfidence(tail),
+    lines: toEvidenceLines(tail, ...stalls.slice(-3)),
   }
 }

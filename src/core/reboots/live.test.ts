@@ -16,13 +16,13 @@ describe('the journal of a running node', () => {
       sentence:
         'pve3: HA has not fed the watchdog for 50 s. Unless it resumes, the node will reset itself in about 20 s.',
     })
-    expect(scanLiveJournal('pve3', [LOST]).fence?.ofActiveLrm).toBe(true)
+    expect(scanLiveJournal('pve3', [LOST]).fence?.requiresActiveLrm).toBe(true)
     const expired = at('watchdog-mux[134]', 'client (PID 144) watchdog expired - disable watchdog updates')
     expect(scanLiveJournal('pve3', [WARNED, expired]).fence?.sentence).toContain('within seconds')
   })
 
   it('a fence countdown ends when HA is healthy again', () => {
-    expect(scanLiveJournal('pve3', [WARNED, ACTIVE])).toEqual({ fenceOver: true })
+    expect(scanLiveJournal('pve3', [WARNED, ACTIVE])).toEqual({ isFenceAverted: true })
     expect(scanLiveJournal('pve3', [ACTIVE, WARNED]).fence).toBeDefined()
     expect(
       scanLiveJournal('pve3', [at('sshd[1]', 'Invalid user client (PID 144) watchdog is about to expire')]),
@@ -43,21 +43,21 @@ describe('the journal of a running node', () => {
 
   it('a regained lock, or a watchdog that is fed in time, counts as recovery', () => {
     const back = at('pve-ha-lrm[144]', "successfully acquired lock 'ha_agent_pve3_lock'")
-    expect(scanLiveJournal('pve3', [LOST, back])).toEqual({ fenceOver: true })
+    expect(scanLiveJournal('pve3', [LOST, back])).toEqual({ isFenceAverted: true })
     const away = at('pve-ha-lrm[144]', 'status change active => lost_agent_lock')
     expect(scanLiveJournal('pve3', [away]).fence?.line).toBe(away)
     expect(scanLiveJournal('pve3', [away, at('pve-ha-lrm[144]', 'status change lost_agent_lock => active')])).toEqual({
-      fenceOver: true,
+      isFenceAverted: true,
     })
     const fed = at('watchdog-mux[134]', 'client (PID 144) watchdog was updated before expiring')
-    expect(scanLiveJournal('pve3', [WARNED, fed])).toEqual({ fenceOver: true })
+    expect(scanLiveJournal('pve3', [WARNED, fed])).toEqual({ isFenceAverted: true })
   })
 
   it('no HA message ends a countdown after watchdog-mux has stopped feeding the device', () => {
     const expired = at('watchdog-mux[134]', 'client (PID 144) watchdog expired - disable watchdog updates')
     expect(scanLiveJournal('pve3', [expired, ACTIVE]).fence).toMatchObject({ line: expired, isCertain: true })
     const restart = at('watchdog-mux[900]', "Watchdog driver 'Software Watchdog', version 0")
-    expect(scanLiveJournal('pve3', [expired, restart])).toEqual({ fenceOver: true, muxRestarted: true })
+    expect(scanLiveJournal('pve3', [expired, restart])).toEqual({ isFenceAverted: true, muxRestarted: true })
   })
 
   it('a reboot is distinguished from a shutdown, and an ambiguous stop counts as a shutdown', () => {

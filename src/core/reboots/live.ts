@@ -1,12 +1,12 @@
-import { type Clue, cluesIn, lastClue } from './clues.ts'
-import type { ClueKind } from './patterns.ts'
+import { findLastMatch, findLogMatches, type LogMatch } from './log-matches.ts'
+import type { LogMatchKind } from './patterns.ts'
 
 /** The signs of an imminent reset or shutdown in the journal of a running node. */
 export type LiveJournalWarnings = {
   /** The warning that the node's watchdog will reset it unless HA resumes feeding the watchdog. */
   readonly fence?: FenceWarning
   /** True if HA recovered after the last warning of an imminent reset. */
-  readonly fenceOver?: true
+  readonly isFenceAverted?: true
   /** True if watchdog-mux was restarted, which cancels any countdown of the previous process. */
   readonly muxRestarted?: true
   /** The kind of stop and the line that shows it, if the node is being stopped cleanly. */
@@ -20,7 +20,7 @@ export type FenceWarning = {
    * True if the warning applies only while the LRM has its watchdog open. An idle LRM has no watchdog that could
    * expire.
    */
-  readonly ofActiveLrm?: true
+  readonly requiresActiveLrm?: true
   /** True if HA can no longer prevent the reset. */
   readonly isCertain?: true
 }
@@ -29,45 +29,47 @@ export type FenceWarning = {
  * After these messages, watchdog-mux never feeds the watchdog device again (pve-ha-manager, src/watchdog-mux.c,
  * `update_watchdog`).
  */
-const IRREVERSIBLE_RESET_CLUES: readonly ClueKind[] = ['mux-expired', 'mux-client-died', 'mux-exit-active']
-const MUX_RESTART_CLUES: readonly ClueKind[] = ['mux-started', 'mux-exit-clean']
+const IRREVERSIBLE_RESET_KINDS: readonly LogMatchKind[] = ['mux-expired', 'mux-client-died', 'mux-exit-active']
+const MUX_RESTART_KINDS: readonly LogMatchKind[] = ['mux-started', 'mux-exit-clean']
 
 /** Examines the journal lines since the last poll, which was at most a minute ago. */
 export function scanLiveJournal(node: string, lines: readonly string[]): LiveJournalWarnings {
-  const clues = cluesIn(lines)
-  const stop = detectStopInProgress(clues)
-  const restart = lastClue(clues, ...MUX_RESTART_CLUES)
-  const certain = unlessCancelledBy(lastClue(clues, ...IRREVERSIBLE_RESET_CLUES), restart)
-  const healthy = lastClue(clues.filter(isNotFromCrm), 'ha-active', 'ha-closed', 'lock-back', 'mux-averted') ?? restart
-  const danger =
-    certain ?? unlessCancelledBy(unlessCancelledBy(lastClue(clues, 'mux-warned', 'lock-lost'), healthy), restart)
+  const matches = findLogMatches(lines)
+  const stop = detectStopInProgress(matches)
+  const restart = findLastMatch(matches, ...MUX_RESTART_KINDS)
+  const irreversibleReset = unlessCancelledBy(findLastMatch(matches, ...IRREVERSIBLE_RESET_KINDS), restart)
+  const recovery =
+    findLastMatch(matches.filter(isNotFromCrm), 'ha-active', 'ha-closed', 'lock-back', 'mux-averted') ?? restart
+  const resetWarning =
+    irreversibleReset ??
+    unlessCancelledBy(unlessCancelledBy(findLastMatch(matches, 'mux-warned', 'lock-lost'), recovery), restart)
   return {
-    ...(danger === undefined ? {} : { fence: fenceWarningOf(node, danger) }),
-    ...(danger === undefined && healthy !== undefined ? { fenceOver: true as const } : {}),
+    ...(resetWarning === undefined ? {} : { fence: buildFenceWarning(node, resetWarning) }),
+    ...(resetWarning === undefined && recovery !== undefined ? { isFenceAverted: true as const } : {}),
     ...(restart === undefined ? {} : { muxRestarted: true as const }),
     stop,
   }
 }
 
-/** Returns `clue`, or undefined if the log line `end` comes after it and so cancels it. */
-function unlessCancelledBy(clue: Clue | undefined, end: Clue | undefined): Clue | undefined {
-  return clue !== undefined && end !== undefined && end.index > clue.index ? undefined : clue
+/** Returns `match`, or undefined if the log line `end` comes after it and so cancels it. */
+function unlessCancelledBy(match: LogMatch | undefined, cancellation: LogMatch | undefined): LogMatch | undefined {
+  return match !== undefined && cancellation !== undefined && cancellation.index > match.index ? undefined : match
 }
 
 /**
  * Reports whether a log line comes from a program other than the HA cluster resource manager (CRM), whose watchdog is
  * independent of the local resource manager's.
  */
-function isNotFromCrm({ line }: Clue): boolean {
+function isNotFromCrm({ line }: LogMatch): boolean {
   return line.identifier !== 'pve-ha-crm'
 }
 
-function fenceWarningOf(node: string, danger: Clue): FenceWarning {
+function buildFenceWarning(node: string, resetWarning: LogMatch): FenceWarning {
   return {
-    sentence: describeImminentReset(node, danger),
-    line: danger.line.text,
-    ...(danger.kind === 'lock-lost' ? { ofActiveLrm: true as const } : {}),
-    ...(IRREVERSIBLE_RESET_CLUES.includes(danger.kind) ? { isCertain: true as const } : {}),
+    sentence: describeImminentReset(node, resetWarning),
+    line: resetWarning.line.text,
+    ...(resetWarning.kind === 'lock-lost' ? { requiresActiveLrm: true as const } : {}),
+    ...(IRREVERSIBLE_RESET_KINDS.includes(resetWarning.kind) ? { isCertain: true as const } : {}),
   }
 }
 
@@ -75,7 +77,7 @@ function fenceWarningOf(node: string, danger: Clue): FenceWarning {
  * Describes the imminent reset. A watchdog-mux client expires after 60 s, with a warning at 50 s, and the device fires
  * 10 s after it was last fed.
  */
-function describeImminentReset(node: string, { kind }: Clue): string {
+function describeImminentReset(node: string, { kind }: LogMatch): string {
   switch (kind) {
     case 'lock-lost':
       return `${node}: HA has lost its lock. Unless it regains the lock, the node will reset itself in about a minute.`
@@ -86,14 +88,14 @@ function describeImminentReset(node: string, { kind }: Clue): string {
   }
 }
 
-function detectStopInProgress(clues: readonly Clue[]): LiveJournalWarnings['stop'] {
+function detectStopInProgress(matches: readonly LogMatch[]): LiveJournalWarnings['stop'] {
   // Prefer systemd's message to the LRM's, because some shutdown policies log a reboot as a shutdown.
-  const system = lastClue(clues, 'rebooting', 'powering-off')
-  if (system !== undefined) {
-    return { kind: system.kind === 'rebooting' ? 'rebooting' : 'shut-down', line: system.line.text }
+  const systemdStop = findLastMatch(matches, 'rebooting', 'powering-off')
+  if (systemdStop !== undefined) {
+    return { kind: systemdStop.kind === 'rebooting' ? 'rebooting' : 'shut-down', line: systemdStop.line.text }
   }
-  const lrm = lastClue(clues, 'lrm-reboots', 'lrm-shuts-down', 'shutdown-asked')
-  if (lrm === undefined) return undefined
+  const lrmStop = findLastMatch(matches, 'lrm-reboots', 'lrm-shuts-down', 'shutdown-asked')
+  if (lrmStop === undefined) return undefined
   // If the kind of stop is unknown, assume a shutdown, so that a node that was switched off on purpose is left alone.
-  return { kind: lrm.kind === 'lrm-reboots' ? 'rebooting' : 'shut-down', line: lrm.line.text }
+  return { kind: lrmStop.kind === 'lrm-reboots' ? 'rebooting' : 'shut-down', line: lrmStop.line.text }
 }

@@ -21,6 +21,8 @@ const MONTHS = new Map(
 )
 
 /** Returns the number of a month, such as 12 for `Dec`, `déc.`, `дек` or `12月`. Returns undefined for unknown names. */
-export function parseMonthName(word: string): number | undefined {
-  return MONTHS.get(word) ?? MONTHS.get(word.normalize('NFC').toLowerCase().replace(/\.$/, '').replace(' ', '_'))
+export function parseMonthName(monthName: string): number | undefined {
+  return (
+    MONTHS.get(monthName) ?? MONTHS.get(monthName.normalize('NFC').toLowerCase().replace(/\.$/, '').replace(' ', '_'))
+  )
 }

@@ -2,7 +2,7 @@
  * The kinds of evidence that a log line can give about the end of a boot. Patterns also check the program that logged
  * the line, because a login name or a guest's console can contain the same text.
  */
-export type ClueKind =
+export type LogMatchKind =
   | 'quorum-lost'
   | 'quorum-back'
   | 'lock-lost'
@@ -44,7 +44,7 @@ export type ClueKind =
   | 'pstore-softdog'
   | 'kernel-version'
 
-export type CluePattern = { readonly kind: ClueKind; readonly by: RegExp; readonly says: RegExp }
+export type LogPattern = { readonly kind: LogMatchKind; readonly by: RegExp; readonly says: RegExp }
 
 export const KERNEL = 'kernel'
 
@@ -52,7 +52,7 @@ export const KERNEL = 'kernel'
  * The messages of corosync 3, pmxcfs, pve-ha-manager 3 to 5, watchdog-mux 4 and 5, systemd 247 and later, and the
  * kernel.
  */
-export const CLUE_PATTERNS: readonly CluePattern[] = [
+export const LOG_PATTERNS: readonly LogPattern[] = [
   { kind: 'quorum-lost', by: /^corosync$/, says: /^\s*\[QUORUM\] This node is within the non-primary component/ },
   { kind: 'quorum-lost', by: /^pmxcfs$/, says: /^\[status\] notice: node lost quorum$/ },
   { kind: 'quorum-back', by: /^corosync$/, says: /^\s*\[QUORUM\] This node is within the primary component/ },

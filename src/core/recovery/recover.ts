@@ -1,61 +1,64 @@
 import type { GuardCode, Hold } from '../codes.ts'
-import { hostNowOf } from '../evidence/observe.ts'
-import { refusalsFor } from '../guards/evaluate.ts'
-import type { UnresponsiveHosts } from '../guards/guard.ts'
+import { getLiveHostState } from '../evidence/observe.ts'
+import { formatCount, formatDurationText } from '../format.ts'
+import { listPowerCutHolds } from '../guards/evaluate.ts'
+import type { UnresponsiveHostLookup } from '../guards/guard.ts'
 import { countCyclesInLastDay } from '../guards/power.ts'
-import { isAlive, unresponsiveHosts } from '../guards/storm.ts'
+import { createUnresponsiveHostLookup, isAlive } from '../guards/storm.ts'
 import { resendWakeOnLan } from '../operations/wake-on-lan.ts'
-import { count, durationText } from '../phrase.ts'
-import { arbitrateTarget, operationOnTarget } from '../power/arbiter.ts'
-import { markMappingSuspect, offOnPurposePredicate } from '../power/outlets.ts'
-import { makeRequest, requestsForTarget } from '../power/requests.ts'
+import { arbitrateTarget, findTargetOperation } from '../power/arbiter.ts'
+import { intentionallyOffPredicate, markMappingSuspect } from '../power/outlets.ts'
+import { createRequest, requestsForTarget } from '../power/requests.ts'
 import type { Draft } from '../state/draft.ts'
-import { outletList } from '../state/features/power.ts'
-import { hostRecordOf, roundOf } from '../state/initial.ts'
+import { elapsedSinceMs } from '../state/elapsed.ts'
+import { formatOutletList } from '../state/features/power.ts'
+import { getHostRecord, getRoundState } from '../state/initial.ts'
 import type { HostPolicy } from '../state/policy.ts'
-import { sinceMs } from '../state/since.ts'
 import type { LiveHostState, State } from '../state/types.ts'
-import { type At, elapsedMs, reached } from '../time.ts'
-import { watchStorms } from './storms.ts'
-import { recordRecoveryProof, watchVerification } from './verification.ts'
+import { elapsedMs, type Instant, isReached } from '../time.ts'
+import { trackStorms } from './storms.ts'
+import { advanceMappingVerification, recordRecoveryProof } from './verification.ts'
 
 /** A recovery request that is not carried out expires after this time, so that it cannot act on old probe results. */
 const REQUEST_TTL_MS = 120_000
-const MAX_WAIT_ROUNDS = 16
+const MAX_BACKOFF_ROUNDS = 16
 
 /** Opens and closes outages, and requests a power cycle for each dead host that no guard blocks. */
-export function recover(draft: Draft): void {
+export function recoverHosts(draft: Draft): void {
   const { state } = draft
   const hosts = state.policy.hosts.filter(({ name }) => !isHealthyWithoutRecord(state, name))
-  const unresponsive = unresponsiveHosts(state)
-  watchStorms(draft, hosts.length, unresponsive)
+  const unresponsive = createUnresponsiveHostLookup(state)
+  trackStorms(draft, hosts.length, unresponsive)
   if (hosts.length === 0) return
-  const isOffOnPurpose = offOnPurposePredicate(draft.state)
+  const isOffOnPurpose = intentionallyOffPredicate(draft.state)
   for (const host of hosts) {
-    const now = draft.state.hostsNow[host.name]
-    if (now === undefined) continue
-    watchVerification(draft, host, now)
-    resendWakeOnLan(draft, host, now)
+    const liveState = draft.state.hostsNow[host.name]
+    if (liveState === undefined) continue
+    advanceMappingVerification(draft, host, liveState)
+    resendWakeOnLan(draft, host, liveState)
     if (isOffOnPurpose(host)) continue
-    if (now.verdict === 'down' || now.verdict === 'wedged') handleDeadHost(draft, host, now, unresponsive)
-    else if (now.verdict === 'up') handleRespondingHost(draft, host, now)
+    if (liveState.verdict === 'down' || liveState.verdict === 'wedged')
+      handleDeadHost(draft, host, liveState, unresponsive)
+    else if (liveState.verdict === 'up') handleRespondingHost(draft, host, liveState)
   }
 }
 
 /** Reports whether a host is healthy and has no record to update. This is the fast path for most hosts. */
 function isHealthyWithoutRecord(state: State, host: string): boolean {
-  const now = state.hostsNow[host]
-  return now !== undefined && isAlive(now) && !wasRecoveryBlocked(now) && state.hosts[host] === undefined
+  const liveState = state.hostsNow[host]
+  return (
+    liveState !== undefined && isAlive(liveState) && !wasRecoveryBlocked(liveState) && state.hosts[host] === undefined
+  )
 }
 
 function wasRecoveryBlocked({ refusals, refusedSince, abandoned }: LiveHostState): boolean {
   return refusals.length > 0 || refusedSince !== undefined || abandoned !== undefined
 }
 
-function handleRespondingHost(draft: Draft, host: HostPolicy, now: LiveHostState): void {
-  if (wasRecoveryBlocked(now)) {
+function handleRespondingHost(draft: Draft, host: HostPolicy, liveState: LiveHostState): void {
+  if (wasRecoveryBlocked(liveState)) {
     draft.put('hostsNow', host.name, {
-      ...now,
+      ...liveState,
       refusals: [],
       refusedSince: undefined,
       heldTold: undefined,
@@ -63,44 +66,44 @@ function handleRespondingHost(draft: Draft, host: HostPolicy, now: LiveHostState
     })
   }
   const record = draft.state.hosts[host.name]
-  if (record === undefined || now.failures > 0) return
-  if (record.mappingDoubt !== undefined) draft.putRecord(host.name, { mappingDoubt: undefined })
+  if (record === undefined || liveState.failures > 0) return
+  if (record.mappingDoubt !== undefined) draft.updateHostRecord(host.name, { mappingDoubt: undefined })
   if (
     record.bootGraceUntil !== undefined &&
-    hasRepliedSincePowerOn(host, record.bootGraceUntil, now) &&
+    hasRepliedSincePowerOn(host, record.bootGraceUntil, liveState) &&
     record.verifying === undefined &&
-    operationOnTarget(draft.state, host.name) === undefined
+    findTargetOperation(draft.state, host.name) === undefined
   ) {
-    draft.putRecord(host.name, { bootGraceUntil: undefined, backAt: draft.now })
+    draft.updateHostRecord(host.name, { bootGraceUntil: undefined, backAt: draft.now })
     const { mappingSuspect, outage, bootGraceUntil } = record
-    if (outage !== undefined && mappingSuspect === undefined && !reached(bootGraceUntil, draft.now)) {
+    if (outage !== undefined && mappingSuspect === undefined && !isReached(bootGraceUntil, draft.now)) {
       recordRecoveryProof(draft, host.name, outage)
     }
   }
   if (record.outage === undefined && record.lockout === undefined) return
   if (record.outage !== undefined && record.outage.recoveredAt === undefined) {
-    draft.putRecord(host.name, { outage: { ...record.outage, recoveredAt: draft.now } })
-    const ms = sinceMs(draft.state, record.outage.relapsedAt ?? record.outage.startedAt, draft.now)
+    draft.updateHostRecord(host.name, { outage: { ...record.outage, recoveredAt: draft.now } })
+    const outageMs = elapsedSinceMs(draft.state, record.outage.relapsedAt ?? record.outage.startedAt, draft.now)
     draft.report(
       'host-recovered',
-      `${host.name} is responding again after ${durationText(ms)}${cycleCountSuffix(draft.state, host.name)}.`,
+      `${host.name} is responding again after ${formatDurationText(outageMs)}${formatCycleCountSuffix(draft.state, host.name)}.`,
       { host: host.name },
     )
   }
-  closeOutage(draft, host, now)
+  closeOutage(draft, host, liveState)
 }
 
 /**
  * Returns a suffix such as ` (2 power cycles)`. Zero is omitted, because cycles by an update or an operator are not
  * counted.
  */
-export function cycleCountSuffix(state: State, host: string): string {
+export function formatCycleCountSuffix(state: State, host: string): string {
   const cycles = state.hosts[host]?.outage?.cycles ?? 0
-  return cycles === 0 ? '' : ` (${count(cycles, 'power cycle')})`
+  return cycles === 0 ? '' : ` (${formatCount(cycles, 'power cycle')})`
 }
 
 /** Reports whether the host has replied since its outlet was turned on. Earlier replies prove nothing. */
-function hasRepliedSincePowerOn(host: HostPolicy, graceUntil: At, { lastLifeAt }: LiveHostState): boolean {
+function hasRepliedSincePowerOn(host: HostPolicy, graceUntil: Instant, { lastLifeAt }: LiveHostState): boolean {
   if (lastLifeAt === undefined) return false
   return lastLifeAt.bootId !== graceUntil.bootId || lastLifeAt.monoMs > graceUntil.monoMs - host.bootGraceMs
 }
@@ -109,31 +112,36 @@ function hasRepliedSincePowerOn(host: HostPolicy, graceUntil: At, { lastLifeAt }
  * Closes the outage and clears the lockout once the host has been healthy for long enough. A single reply is not
  * sufficient.
  */
-function closeOutage(draft: Draft, host: HostPolicy, now: LiveHostState): void {
-  const needMs = draft.state.policy.clearAfterHealthyMs
-  if (now.healthySince === undefined) return
-  const healthyMs = elapsedMs(now.healthySince, draft.now)
-  if (healthyMs < needMs) return draft.wakeIn(needMs - healthyMs)
-  const locked = hostRecordOf(draft.state, host.name).lockout !== undefined
-  draft.putRecord(host.name, { outage: undefined, lockout: undefined })
+function closeOutage(draft: Draft, host: HostPolicy, liveState: LiveHostState): void {
+  const requiredMs = draft.state.policy.clearAfterHealthyMs
+  if (liveState.healthySince === undefined) return
+  const healthyMs = elapsedMs(liveState.healthySince, draft.now)
+  if (healthyMs < requiredMs) return draft.scheduleWakeIn(requiredMs - healthyMs)
+  const wasLockedOut = getHostRecord(draft.state, host.name).lockout !== undefined
+  draft.updateHostRecord(host.name, { outage: undefined, lockout: undefined })
   draft.report(
     'outage-closed',
-    `${host.name} has been healthy for ${durationText(healthyMs)}, so its power cycle count${locked ? ' and lockout have' : ' has'} been reset.`,
+    `${host.name} has been healthy for ${formatDurationText(healthyMs)}, so its power cycle count${wasLockedOut ? ' and lockout have' : ' has'} been reset.`,
     { host: host.name },
   )
 }
 
-function handleDeadHost(draft: Draft, host: HostPolicy, now: LiveHostState, unresponsive: UnresponsiveHosts): void {
-  openOutage(draft, host, now)
-  if (operationOnTarget(draft.state, host.name) !== undefined) return
-  settleMappingDoubt(draft, host, unresponsive)
+function handleDeadHost(
+  draft: Draft,
+  host: HostPolicy,
+  liveState: LiveHostState,
+  unresponsive: UnresponsiveHostLookup,
+): void {
+  openOutage(draft, host, liveState)
+  if (findTargetOperation(draft.state, host.name) !== undefined) return
+  resolveUncertainMapping(draft, host, unresponsive)
   const refusals = lockOutAtLimit(
     draft,
     host,
-    refusalsFor(draft.state, host, 'recovery', draft.now, undefined, unresponsive),
+    listPowerCutHolds(draft.state, host, 'recovery', draft.now, undefined, unresponsive),
   )
-  recordRefusals(draft, host, hostNowOf(draft, host.name), refusals)
-  if (refusals.length === 0) return tryCycle(draft, host, now)
+  recordRefusals(draft, host, getLiveHostState(draft, host.name), refusals)
+  if (refusals.length === 0) return requestCycleWithBackoff(draft, host, liveState)
   if (refusals.length === 1 && refusals[0]?.code === 'dry-run') reportDryRunCycle(draft, host)
 }
 
@@ -141,37 +149,47 @@ function handleDeadHost(draft: Draft, host: HostPolicy, now: LiveHostState, unre
  * Marks an outlet mapping as suspect if it was in doubt and the host has not booted in time. This runs before the host
  * can be power-cycled again.
  */
-function settleMappingDoubt(draft: Draft, host: HostPolicy, unresponsive: UnresponsiveHosts): void {
-  const doubt = draft.state.hosts[host.name]?.mappingDoubt
-  if (doubt === undefined) return
-  const refusals = refusalsFor(draft.state, host, 'recovery', draft.now, undefined, unresponsive)
+function resolveUncertainMapping(draft: Draft, host: HostPolicy, unresponsive: UnresponsiveHostLookup): void {
+  const suspectReason = draft.state.hosts[host.name]?.mappingDoubt
+  if (suspectReason === undefined) return
+  const refusals = listPowerCutHolds(draft.state, host, 'recovery', draft.now, undefined, unresponsive)
   if (refusals.some(({ code }) => code === 'boot-grace')) return
-  draft.putRecord(host.name, { mappingDoubt: undefined })
-  markMappingSuspect(draft, host.name, doubt)
+  draft.updateHostRecord(host.name, { mappingDoubt: undefined })
+  markMappingSuspect(draft, host.name, suspectReason)
 }
 
-function openOutage(draft: Draft, host: HostPolicy, now: LiveHostState): void {
-  const { outage } = hostRecordOf(draft.state, host.name)
+function openOutage(draft: Draft, host: HostPolicy, liveState: LiveHostState): void {
+  const { outage } = getHostRecord(draft.state, host.name)
   if (outage === undefined) {
-    draft.putRecord(host.name, {
+    draft.updateHostRecord(host.name, {
       outage: {
         id: draft.newId('outage'),
-        startedAt: now.verdictSince,
-        verdict: now.verdict,
+        startedAt: liveState.verdictSince,
+        verdict: liveState.verdict,
         cycles: 0,
         wouldCycles: 0,
-        noticeMs: noticeMsOf(now),
+        noticeMs: computeDetectionMs(liveState),
       },
     })
-  } else if (outage.recoveredAt !== undefined || outage.verdict !== now.verdict) {
-    const relapse = outage.recoveredAt === undefined ? {} : { relapsedAt: now.verdictSince, noticeMs: noticeMsOf(now) }
-    draft.putRecord(host.name, { outage: { ...outage, verdict: now.verdict, recoveredAt: undefined, ...relapse } })
+  } else if (outage.recoveredAt !== undefined || outage.verdict !== liveState.verdict) {
+    const relapse =
+      outage.recoveredAt === undefined
+        ? {}
+        : { relapsedAt: liveState.verdictSince, noticeMs: computeDetectionMs(liveState) }
+    draft.updateHostRecord(host.name, {
+      outage: { ...outage, verdict: liveState.verdict, recoveredAt: undefined, ...relapse },
+    })
   }
 }
 
-function noticeMsOf({ verdict, verdictSince, lastLifeAt, lastUserlandLifeAt }: LiveHostState): number | undefined {
-  const life = verdict === 'wedged' ? lastUserlandLifeAt : lastLifeAt
-  return life && Math.max(0, Math.round(elapsedMs(life, verdictSince)))
+function computeDetectionMs({
+  verdict,
+  verdictSince,
+  lastLifeAt,
+  lastUserlandLifeAt,
+}: LiveHostState): number | undefined {
+  const lastReplyAt = verdict === 'wedged' ? lastUserlandLifeAt : lastLifeAt
+  return lastReplyAt && Math.max(0, Math.round(elapsedMs(lastReplyAt, verdictSince)))
 }
 
 /**
@@ -184,16 +202,16 @@ function lockOutAtLimit(
   refusals: readonly Hold<GuardCode>[],
 ): readonly Hold<GuardCode>[] {
   const codes = refusals.map(({ code }) => code)
-  const record = hostRecordOf(draft.state, host.name)
+  const record = getHostRecord(draft.state, host.name)
   if (!codes.includes('cycle-limit') || codes.includes('boot-grace') || record.lockout !== undefined) return refusals
   const { maxCyclesPerOutage } = draft.state.policy
-  const inOutage = record.outage?.cycles ?? 0
-  const tried =
-    inOutage >= maxCyclesPerOutage
-      ? `did not come back after ${count(inOutage, 'power cycle')}`
-      : `is down again after ${count(countCyclesInLastDay(draft.state, record, draft.now), 'power cycle')} within a day`
-  const sentence = `${host.name} ${tried}. It will not be power-cycled again until the lockout is cleared.`
-  draft.putRecord(host.name, { lockout: { at: draft.now, sentence } })
+  const outageCycles = record.outage?.cycles ?? 0
+  const failureText =
+    outageCycles >= maxCyclesPerOutage
+      ? `did not come back after ${formatCount(outageCycles, 'power cycle')}`
+      : `is down again after ${formatCount(countCyclesInLastDay(draft.state, record, draft.now), 'power cycle')} within a day`
+  const sentence = `${host.name} ${failureText}. It will not be power-cycled again until the lockout is cleared.`
+  draft.updateHostRecord(host.name, { lockout: { at: draft.now, sentence } })
   draft.report('cycle-limit', sentence, { host: host.name })
   return refusals.map((refusal) => (refusal.code === 'cycle-limit' ? { ...refusal, sentence } : refusal))
 }
@@ -201,31 +219,41 @@ function lockOutAtLimit(
 function recordRefusals(
   draft: Draft,
   host: HostPolicy,
-  now: LiveHostState,
+  liveState: LiveHostState,
   refusals: readonly Hold<GuardCode>[],
 ): void {
   const codes = refusals.map(({ code }) => code)
-  const changed = codes.length !== now.refusals.length || now.refusals.some(({ code }, at) => code !== codes[at])
+  const changed =
+    codes.length !== liveState.refusals.length || liveState.refusals.some(({ code }, index) => code !== codes[index])
   const isExpectedHold = codes.length > 0 && codes.every((code) => code === 'unmapped' || code === 'dry-run')
   // Repeatedly cancelled operations also count as blocked recovery, until power is cut or the host replies.
-  const held = codes.length > 0 || now.abandoned !== undefined
-  const refusedSince = isExpectedHold ? undefined : (now.refusedSince ?? (held ? draft.now : undefined))
-  const heldMs = refusedSince === undefined ? 0 : elapsedMs(refusedSince, draft.now)
-  const loud = held && now.heldTold !== true && heldMs >= draft.state.policy.heldAlertAfterMs
-  if (changed || loud || refusedSince !== now.refusedSince) {
-    draft.put('hostsNow', host.name, { ...now, refusals, refusedSince, heldTold: loud || now.heldTold })
+  const isBlocked = codes.length > 0 || liveState.abandoned !== undefined
+  const refusedSince = isExpectedHold ? undefined : (liveState.refusedSince ?? (isBlocked ? draft.now : undefined))
+  const blockedMs = refusedSince === undefined ? 0 : elapsedMs(refusedSince, draft.now)
+  const shouldAlert = isBlocked && liveState.heldTold !== true && blockedMs >= draft.state.policy.heldAlertAfterMs
+  if (changed || shouldAlert || refusedSince !== liveState.refusedSince) {
+    draft.put('hostsNow', host.name, {
+      ...liveState,
+      refusals,
+      refusedSince,
+      heldTold: shouldAlert || liveState.heldTold,
+    })
   }
-  const about = { host: host.name, guards: codes }
+  const eventFields = { host: host.name, guards: codes }
   if (changed && refusals.length > 0)
-    draft.report('refused', `${host.name} will not be power-cycled for now: ${whyNotCycled(refusals, now)}`, about)
-  if (loud)
+    draft.report(
+      'refused',
+      `${host.name} will not be power-cycled for now: ${describeRecoveryBlockers(refusals, liveState)}`,
+      eventFields,
+    )
+  if (shouldAlert)
     draft.report(
       'recovery-held',
-      `${host.name} is dead, and its recovery has been blocked for ${durationText(heldMs)}: ${whyNotCycled(refusals, now)}`,
-      about,
+      `${host.name} is dead, and its recovery has been blocked for ${formatDurationText(blockedMs)}: ${describeRecoveryBlockers(refusals, liveState)}`,
+      eventFields,
     )
-  if (refusedSince !== undefined && heldMs < draft.state.policy.heldAlertAfterMs) {
-    draft.wakeIn(draft.state.policy.heldAlertAfterMs - heldMs)
+  if (refusedSince !== undefined && blockedMs < draft.state.policy.heldAlertAfterMs) {
+    draft.scheduleWakeIn(draft.state.policy.heldAlertAfterMs - blockedMs)
   }
 }
 
@@ -233,7 +261,7 @@ function recordRefusals(
  * Explains why a host is not being power-cycled. Returns the messages of the blocking guards or, if there are none, the
  * reason why the last cycle was cancelled. Returns an empty string if neither exists.
  */
-export function whyNotCycled(refusals: readonly Hold<GuardCode>[], { abandoned }: LiveHostState): string {
+export function describeRecoveryBlockers(refusals: readonly Hold<GuardCode>[], { abandoned }: LiveHostState): string {
   if (refusals.length > 0) return refusals.map(({ sentence }) => sentence).join(' ')
   return abandoned === undefined ? '' : `The last power cycle was cancelled: ${abandoned.sentence}`
 }
@@ -242,23 +270,23 @@ export function whyNotCycled(refusals: readonly Hold<GuardCode>[], { abandoned }
  * Requests a power cycle. After a cancelled cycle, the next request is delayed with an exponential backoff that starts
  * at one probe round.
  */
-function tryCycle(draft: Draft, host: HostPolicy, now: LiveHostState): void {
-  if (now.abandoned !== undefined) {
-    const rounds = Math.min(2 ** (now.abandoned.times - 1), MAX_WAIT_ROUNDS)
-    const leftMs = rounds * draft.state.policy.intervalMs - elapsedMs(now.abandoned.at, draft.now)
-    if (leftMs > 0) return draft.wakeIn(leftMs)
+function requestCycleWithBackoff(draft: Draft, host: HostPolicy, liveState: LiveHostState): void {
+  if (liveState.abandoned !== undefined) {
+    const rounds = Math.min(2 ** (liveState.abandoned.times - 1), MAX_BACKOFF_ROUNDS)
+    const remainingMs = rounds * draft.state.policy.intervalMs - elapsedMs(liveState.abandoned.at, draft.now)
+    if (remainingMs > 0) return draft.scheduleWakeIn(remainingMs)
   }
-  requestCycle(draft, host, now)
+  requestCycle(draft, host, liveState)
 }
 
-function requestCycle(draft: Draft, host: HostPolicy, now: LiveHostState): void {
+function requestCycle(draft: Draft, host: HostPolicy, liveState: LiveHostState): void {
   if (requestsForTarget(draft.state, host.name).some(({ purpose, goal }) => purpose === 'recovery' && goal === 'cycle'))
     return
-  const rounds = Math.max(now.failures, now.wedgedRounds)
-  const round = roundOf(draft.state)
-  const storm = round.storms[host.cluster] !== undefined
-  if (storm) {
-    draft.putRound({ stormCanary: { host: host.name, at: draft.now } })
+  const rounds = Math.max(liveState.failures, liveState.wedgedRounds)
+  const round = getRoundState(draft.state)
+  const isStorm = round.storms[host.cluster] !== undefined
+  if (isStorm) {
+    draft.updateProbeRound({ stormCanary: { host: host.name, at: draft.now } })
     draft.report(
       'storm-canary',
       `Too many hosts are still down although the reference targets are healthy: ${host.name} will be power-cycled as a test.`,
@@ -267,11 +295,11 @@ function requestCycle(draft: Draft, host: HostPolicy, now: LiveHostState): void 
       },
     )
   }
-  makeRequest(draft, {
+  createRequest(draft, {
     target: host.name,
     purpose: 'recovery',
     by: 'recovery',
-    reason: `${host.name} is ${now.verdict} after ${count(rounds, 'failed check')}`,
+    reason: `${host.name} is ${liveState.verdict} after ${formatCount(rounds, 'failed check')}`,
     goal: 'cycle',
     blocks: [],
     until: { renewedAt: draft.now, ttlMs: host.offHoldMs + host.bootGraceMs + REQUEST_TTL_MS },
@@ -282,16 +310,20 @@ function requestCycle(draft: Draft, host: HostPolicy, now: LiveHostState): void 
 
 /** Reports a power cycle in dry-run mode, and repeats the report whenever a real cycle would have been retried. */
 function reportDryRunCycle(draft: Draft, host: HostPolicy): void {
-  const { outage } = hostRecordOf(draft.state, host.name)
+  const { outage } = getHostRecord(draft.state, host.name)
   if (outage === undefined || outage.wouldCycles >= draft.state.policy.maxCyclesPerOutage) return
-  const again = host.offHoldMs + host.bootGraceMs
-  if (outage.wouldCycleAt !== undefined && sinceMs(draft.state, outage.wouldCycleAt, draft.now) < again) return
+  const retryIntervalMs = host.offHoldMs + host.bootGraceMs
+  if (
+    outage.wouldCycleAt !== undefined &&
+    elapsedSinceMs(draft.state, outage.wouldCycleAt, draft.now) < retryIntervalMs
+  )
+    return
   const wouldCycles = outage.wouldCycles + 1
-  draft.putRecord(host.name, { outage: { ...outage, wouldCycles, wouldCycleAt: draft.now } })
-  const outlets = outletList((host.levels[0] ?? []).map((ref) => ({ ref })))
+  draft.updateHostRecord(host.name, { outage: { ...outage, wouldCycles, wouldCycleAt: draft.now } })
+  const outlets = formatOutletList((host.levels[0] ?? []).map((ref) => ({ ref })))
   draft.report(
     'cycle-would-begin',
-    `DRY RUN: ${host.name} would be power-cycled now by ${outlets} (off for ${durationText(host.offHoldMs)}), cycle ${wouldCycles} of ${draft.state.policy.maxCyclesPerOutage} in this outage. Nothing was switched.`,
+    `DRY RUN: ${host.name} would be power-cycled now by ${outlets} (off for ${formatDurationText(host.offHoldMs)}), cycle ${wouldCycles} of ${draft.state.policy.maxCyclesPerOutage} in this outage. Nothing was switched.`,
     { host: host.name },
   )
 }

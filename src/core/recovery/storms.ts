@@ -1,29 +1,29 @@
-import { describeStorm, stormLimit, unresponsiveHosts } from '../guards/storm.ts'
-import { durationText } from '../phrase.ts'
+import { formatDurationText } from '../format.ts'
+import { createUnresponsiveHostLookup, describeStorm, stormLimit } from '../guards/storm.ts'
 import type { Draft } from '../state/draft.ts'
-import { roundOf } from '../state/initial.ts'
-import { policyIndex } from '../state/policy-index.ts'
-import { type At, elapsedMs } from '../time.ts'
+import { getRoundState } from '../state/initial.ts'
+import { getPolicyIndex } from '../state/policy-index.ts'
+import { elapsedMs, type Instant } from '../time.ts'
 
 /**
- * Tracks how long each cluster has had too many unresponsive hosts, and reports when that starts and ends. `inDoubt` is
+ * Tracks how long each cluster has had too many unresponsive hosts, and reports when that starts and ends. `suspectHostCount` is
  * the number of hosts that may be unresponsive.
  */
-export function watchStorms(
+export function trackStorms(
   draft: Draft,
-  inDoubt = draft.state.policy.hosts.length,
-  unresponsive = unresponsiveHosts(draft.state),
+  suspectHostCount = draft.state.policy.hosts.length,
+  unresponsive = createUnresponsiveHostLookup(draft.state),
 ): void {
-  const round = roundOf(draft.state)
+  const round = getRoundState(draft.state)
   // During the start-up grace period, hosts may simply not have been probed yet.
   if (elapsedMs(round.graceFrom, draft.now) < draft.state.policy.startupGraceMs) return
-  const storms: Record<string, At> = {}
+  const storms: Record<string, Instant> = {}
   let changed = false
-  for (const cluster of policyIndex(draft.state.policy).clusters.keys()) {
+  for (const cluster of getPolicyIndex(draft.state.policy).clusters.keys()) {
     const limit = stormLimit(draft.state, cluster)
     const since = round.storms[cluster]
     // Counting is skipped in the usual case, in which too few hosts are unhealthy to exceed the limit.
-    const names = inDoubt > limit ? unresponsive(cluster).names : []
+    const names = suspectHostCount > limit ? unresponsive(cluster).names : []
     if (names.length > limit) {
       storms[cluster] = since ?? draft.now
       if (since !== undefined) continue
@@ -33,9 +33,10 @@ export function watchStorms(
       changed = true
       draft.report(
         'storm-over',
-        `Enough hosts are responding again after ${durationText(elapsedMs(since, draft.now))}, so recovery resumes.`,
+        `Enough hosts are responding again after ${formatDurationText(elapsedMs(since, draft.now))}, so recovery resumes.`,
       )
     }
   }
-  if (changed) draft.putRound({ storms, ...(Object.keys(storms).length === 0 ? { stormCanary: undefined } : {}) })
+  if (changed)
+    draft.updateProbeRound({ storms, ...(Object.keys(storms).length === 0 ? { stormCanary: undefined } : {}) })
 }

@@ -1,6 +1,6 @@
 import { expect, test } from 'vitest'
 import { DEFAULT_POLICY } from '../../config/testing/defaults.ts'
-import { apply, isDurable, snapshotOf } from './apply.ts'
+import { applyChanges, isDurable, toDurableSnapshot } from './apply.ts'
 import { EMPTY_SNAPSHOT, initialState } from './initial.ts'
 import type { Change, OutletRecord } from './types.ts'
 
@@ -11,21 +11,21 @@ const put = (key: string, value?: OutletRecord): Change => ({ collection: 'outle
 
 test('applying a change returns a new state and does not modify the given one', () => {
   const frozen = JSON.stringify(before)
-  const after = apply(before, [put('a', { key: 'a' }), put('b', { key: 'b' }), put('a')])
+  const after = applyChanges(before, [put('a', { key: 'a' }), put('b', { key: 'b' }), put('a')])
   expect(after.outlets).toEqual({ b: { key: 'b' } })
   expect(JSON.stringify(before)).toBe(frozen)
   expect(before.outlets).toEqual({})
 })
 
 test('applying a change keeps the identity of unchanged collections', () => {
-  const after = apply(before, [put('a', { key: 'a' })])
+  const after = applyChanges(before, [put('a', { key: 'a' })])
   expect(after.hosts).toBe(before.hosts)
   expect(after.roundNow).toBe(before.roundNow)
-  expect(apply(before, [])).toBe(before)
+  expect(applyChanges(before, [])).toBe(before)
 })
 
 test('observations are not part of the durable state', () => {
   expect(isDurable(put('a'))).toBe(true)
   expect(isDurable({ collection: 'hostsNow', key: 'a', value: undefined })).toBe(false)
-  expect(Object.keys(snapshotOf(before)).sort()).toEqual(Object.keys(EMPTY_SNAPSHOT).sort())
+  expect(Object.keys(toDurableSnapshot(before)).sort()).toEqual(Object.keys(EMPTY_SNAPSHOT).sort())
 })

@@ -1,25 +1,25 @@
-import { forgetDerived } from './derived.ts'
+import { invalidateCollectionCache } from './memoize.ts'
 import {
   type Change,
   type CollectionName,
   DURABLE_COLLECTION_NAMES,
-  mapDurable,
+  mapDurableCollections,
   type Snapshot,
   type State,
 } from './types.ts'
 
 /** Returns a new state with `changes` applied. The given state is not modified. */
-export function apply(state: State, changes: readonly Change[]): State {
-  const folder = new Folder(state)
-  for (const change of changes) folder.put(change)
-  return folder.state
+export function applyChanges(state: State, changes: readonly Change[]): State {
+  const applier = new ChangeApplier(state)
+  for (const change of changes) applier.put(change)
+  return applier.state
 }
 
 /**
  * Applies changes one by one, and leaves the given state as it was. The first change to a collection copies it. Later
  * changes edit that copy in place, since one decision may change thousands of rows.
  */
-export class Folder {
+export class ChangeApplier {
   state: State
   readonly #originalState: State
 
@@ -31,12 +31,13 @@ export class Folder {
   put(change: Change): void {
     const { collection, key, value } = change
     if (this.state === this.#originalState) this.state = { ...this.#originalState }
-    const own = this.state as { [C in CollectionName]: Record<string, unknown> }
-    if (own[collection] === this.#originalState[collection]) own[collection] = { ...own[collection] }
-    const rows = own[collection]
+    const collections = this.state as { [C in CollectionName]: Record<string, unknown> }
+    if (collections[collection] === this.#originalState[collection])
+      collections[collection] = { ...collections[collection] }
+    const rows = collections[collection]
     if (value === undefined) delete rows[key]
     else rows[key] = value
-    forgetDerived(rows)
+    invalidateCollectionCache(rows)
   }
 }
 
@@ -47,6 +48,6 @@ export function isDurable(change: Change): boolean {
 }
 
 /** Returns the durable part of a state, which the journal stores. */
-export function snapshotOf(state: State): Snapshot {
-  return mapDurable((name) => state[name]) as Snapshot
+export function toDurableSnapshot(state: State): Snapshot {
+  return mapDurableCollections((name) => state[name]) as Snapshot
 }

@@ -1,8 +1,8 @@
 import type { InboxItem } from '../alert-catalog/types.ts'
 import { EVENT_CODES, type EventCode, type Severity } from '../codes.ts'
-import { type At, elapsedMs, reached } from '../time.ts'
-import { Folder } from './apply.ts'
-import { hostRecordOf, metaOf, roundOf } from './initial.ts'
+import { elapsedMs, type Instant, isReached } from '../time.ts'
+import { ChangeApplier } from './apply.ts'
+import { getHostRecord, getMeta, getRoundState } from './initial.ts'
 import type {
   Change,
   CollectionName,
@@ -27,82 +27,86 @@ const MAX_SLEEP_MS = 3_600_000
  * steps.
  */
 export class Draft {
-  readonly now: At
+  readonly now: Instant
   readonly changes: Change[] = []
   readonly events: Event[] = []
   readonly incoming: InboxItem[] = []
   readonly effects: Effect[] = []
-  #folder: Folder
+  #applier: ChangeApplier
   #wakeInMs: number | undefined
 
-  constructor(state: State, now: At) {
-    this.#folder = new Folder(state)
+  constructor(state: State, now: Instant) {
+    this.#applier = new ChangeApplier(state)
     this.now = now
   }
 
   get state(): State {
-    return this.#folder.state
+    return this.#applier.state
   }
 
   put<C extends CollectionName>(collection: C, key: string, value: Collections[C][string] | undefined): void {
     const change = { collection, key, value } as Change
     this.changes.push(change)
-    this.#folder.put(change)
+    this.#applier.put(change)
   }
 
-  putRecord(host: string, part: Partial<HostRecord>): void {
-    this.put('hosts', host, { ...hostRecordOf(this.state, host), ...part })
+  updateHostRecord(host: string, patch: Partial<HostRecord>): void {
+    this.put('hosts', host, { ...getHostRecord(this.state, host), ...patch })
   }
 
-  putRound(part: Partial<ProbeRoundState>): void {
-    this.put('roundNow', 'now', { ...roundOf(this.state), ...part })
+  updateProbeRound(patch: Partial<ProbeRoundState>): void {
+    this.put('roundNow', 'now', { ...getRoundState(this.state), ...patch })
   }
 
-  putMeta(part: Partial<Meta>): void {
-    this.put('meta', 'meta', { ...metaOf(this.state), ...part })
+  updateMeta(patch: Partial<Meta>): void {
+    this.put('meta', 'meta', { ...getMeta(this.state), ...patch })
   }
 
   /** Returns an ID that is never reused, even after a restart. */
   newId(prefix: string): string {
-    const { nextId } = metaOf(this.state)
-    this.putMeta({ nextId: nextId + 1 })
+    const { nextId } = getMeta(this.state)
+    this.updateMeta({ nextId: nextId + 1 })
     return `${prefix}-${nextId}`
   }
 
-  report(code: EventCode, sentence: string, about: Omit<Partial<Event>, 'code' | 'sentence' | 'at'> = {}): void {
-    const severity: Severity = about.severity ?? EVENT_CODES[code][0]
-    this.events.push({ ...about, code, severity, at: this.now, sentence })
+  report(code: EventCode, sentence: string, fields: Omit<Partial<Event>, 'code' | 'sentence' | 'at'> = {}): void {
+    const severity: Severity = fields.severity ?? EVENT_CODES[code][0]
+    this.events.push({ ...fields, code, severity, at: this.now, sentence })
   }
 
-  effect(effect: Effect): void {
+  addEffect(effect: Effect): void {
     this.effects.push(effect)
   }
 
   /** Reports whether `at` has passed, and otherwise schedules a wake-up for then. */
-  hasReached(at: At): boolean {
-    if (reached(at, this.now)) return true
-    this.wakeBy(at)
+  hasReached(at: Instant): boolean {
+    if (isReached(at, this.now)) return true
+    this.scheduleWakeAt(at)
     return false
   }
 
   /** Schedules a wake-up at `at`, or immediately if that has passed. */
-  wakeBy(at: At): void {
-    const inMs = at.bootId === this.now.bootId ? at.monoMs - this.now.monoMs : elapsedMs(this.now, at)
-    this.wakeIn(inMs)
+  scheduleWakeAt(at: Instant): void {
+    const delayMs = at.bootId === this.now.bootId ? at.monoMs - this.now.monoMs : elapsedMs(this.now, at)
+    this.scheduleWakeIn(delayMs)
   }
 
   /**
    * Schedules a wake-up. The delay is rounded up to whole milliseconds, because a tiny remainder could be lost to
    * floating-point rounding and cause an endless loop of wake-ups.
    */
-  wakeIn(ms: number): void {
+  scheduleWakeIn(ms: number): void {
     this.#wakeInMs = Math.min(this.#wakeInMs ?? MAX_SLEEP_MS, Math.max(0, Math.ceil(ms)))
   }
 
-  decision(): Decision {
+  toDecision(): Decision {
     const { state, changes, events, incoming, effects, now } = this
     if (this.#wakeInMs === undefined) return { state, changes, events, incoming, effects }
-    const wakeAt: At = { wallMs: now.wallMs + this.#wakeInMs, bootId: now.bootId, monoMs: now.monoMs + this.#wakeInMs }
+    const wakeAt: Instant = {
+      wallMs: now.wallMs + this.#wakeInMs,
+      bootId: now.bootId,
+      monoMs: now.monoMs + this.#wakeInMs,
+    }
     return { state, changes, events, incoming, effects, wakeAt }
   }
 }

@@ -1,19 +1,19 @@
-import type { At } from '../time.ts'
+import type { Instant } from '../time.ts'
 import type { Policy } from './policy.ts'
 import {
   type ClusterFeeds,
   type HostRecord,
   type Meta,
-  mapDurable,
+  mapDurableCollections,
   type ProbeRoundState,
   type Snapshot,
   type State,
 } from './types.ts'
 
-export const EMPTY_SNAPSHOT: Snapshot = mapDurable(() => ({}))
+export const EMPTY_SNAPSHOT: Snapshot = mapDurableCollections(() => ({}))
 
 /** Returns the state of a new process, which has the stored rows but no observations. */
-export function initialState(snapshot: Snapshot, policy: Policy, now: At): State {
+export function initialState(snapshot: Snapshot, policy: Policy, now: Instant): State {
   const round: ProbeRoundState = {
     key: 'now',
     round: 0,
@@ -39,25 +39,25 @@ export function initialState(snapshot: Snapshot, policy: Policy, now: At): State
   }
 }
 
-export const NO_FEEDS: ClusterFeeds = { peers: {}, peersConfigured: [] }
+export const EMPTY_CLUSTER_FEEDS: ClusterFeeds = { peers: {}, peersConfigured: [] }
 
-export function roundOf(state: State): ProbeRoundState {
+export function getRoundState(state: State): ProbeRoundState {
   return state.roundNow.now as ProbeRoundState
 }
 
-export function metaOf(state: State): Meta {
+export function getMeta(state: State): Meta {
   return state.meta.meta ?? { key: 'meta', epoch: 0, nextId: 1 }
 }
 
 /** Returns the effective mode. After the state was lost, it is dry-run regardless of the configuration. */
-export function modeOf(state: State): 'dry-run' | 'act' {
-  return metaOf(state).forcedDryRun === undefined ? state.policy.mode : 'dry-run'
+export function getEffectiveMode(state: State): 'dry-run' | 'act' {
+  return getMeta(state).forcedDryRun === undefined ? state.policy.mode : 'dry-run'
 }
 
-export function hostRecordOf(state: State, host: string): HostRecord {
+export function getHostRecord(state: State, host: string): HostRecord {
   return state.hosts[host] ?? { host, cycleTimes: [] }
 }
 
-export function feedsOf(state: State): ClusterFeeds {
-  return state.feeds.feeds ?? NO_FEEDS
+export function getClusterFeeds(state: State): ClusterFeeds {
+  return state.feeds.feeds ?? EMPTY_CLUSTER_FEEDS
 }

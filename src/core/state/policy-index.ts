@@ -1,5 +1,5 @@
-import { memoized } from './derived.ts'
 import { type DeviceRef, outletKey } from './features/power.ts'
+import { memoizeByIdentity } from './memoize.ts'
 import type { DevicePolicy, HostPolicy, OutletPolicy, Policy } from './policy.ts'
 
 /** Lookup tables for a policy. Each table is built on first use. */
@@ -45,41 +45,41 @@ class PolicyIndex {
   }
 
   /** Returns the hosts that have an outlet on the device, including those that use it as a fallback. */
-  hostsOfDevice(device: string): readonly HostPolicy[] {
-    this.#byDevice ??= groupHosts(this.#policy.hosts, (host) => allOutlets(host).map((ref) => ref.device))
+  hostsOnDevice(device: string): readonly HostPolicy[] {
+    this.#byDevice ??= groupHosts(this.#policy.hosts, (host) => listHostOutlets(host).map((ref) => ref.device))
     return this.#byDevice.get(device) ?? NO_HOSTS
   }
 
   /** Returns the hosts on an outlet, which is given as `DEVICE/OUTLET`. */
-  hostsOfOutlet(key: string): readonly HostPolicy[] {
-    this.#byOutlet ??= groupHosts(this.#policy.hosts, (host) => allOutlets(host).map(outletKey))
+  hostsOnOutlet(key: string): readonly HostPolicy[] {
+    this.#byOutlet ??= groupHosts(this.#policy.hosts, (host) => listHostOutlets(host).map(outletKey))
     return this.#byOutlet.get(key) ?? NO_HOSTS
   }
 }
 
 /** Returns all outlets of a host, including those on its fallback devices. */
-export function allOutlets({ levels }: Pick<HostPolicy, 'levels'>): readonly DeviceRef[] {
+export function listHostOutlets({ levels }: Pick<HostPolicy, 'levels'>): readonly DeviceRef[] {
   return levels.flat()
 }
 
-const outletsByName = memoized(({ outlets }: DevicePolicy) => indexByName(outlets, ({ outlet }) => outlet))
+const outletsByName = memoizeByIdentity(({ outlets }: DevicePolicy) => indexByName(outlets, ({ outlet }) => outlet))
 
 const NO_HOSTS: readonly HostPolicy[] = []
 
 /** Indexes items by name. If several have the same name, the first one wins. */
-export function indexByName<T>(all: readonly T[], nameOf: (one: T) => string): ReadonlyMap<string, T> {
+export function indexByName<T>(items: readonly T[], getName: (item: T) => string): ReadonlyMap<string, T> {
   const byName = new Map<string, T>()
-  for (const one of all) if (!byName.has(nameOf(one))) byName.set(nameOf(one), one)
+  for (const item of items) if (!byName.has(getName(item))) byName.set(getName(item), item)
   return byName
 }
 
 function groupHosts(
   hosts: readonly HostPolicy[],
-  keysOf: (host: HostPolicy) => readonly string[],
+  getKeys: (host: HostPolicy) => readonly string[],
 ): ReadonlyMap<string, readonly HostPolicy[]> {
   const groups = new Map<string, HostPolicy[]>()
   for (const host of hosts) {
-    for (const key of keysOf(host)) {
+    for (const key of getKeys(host)) {
       const group = groups.get(key)
       if (group === undefined) groups.set(key, [host])
       else if (group.at(-1) !== host) group.push(host)
@@ -89,4 +89,4 @@ function groupHosts(
 }
 
 /** Returns the index of a policy. It is cached, because a policy is immutable. */
-export const policyIndex = memoized((policy: Policy) => new PolicyIndex(policy))
+export const getPolicyIndex = memoizeByIdentity((policy: Policy) => new PolicyIndex(policy))

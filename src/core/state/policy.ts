@@ -52,14 +52,14 @@ export type Policy = {
 }
 
 /** The value of `hosts[].node` for a machine that is not a Proxmox node. */
-export const NO_NODE = 'none'
+export const NOT_A_NODE = 'none'
 
 export type HostPolicy = {
   readonly name: string
   readonly address: string
   readonly cluster: string
   /**
-   * The name of the host's Proxmox node, or `NO_NODE`. If the field is undefined, the node is matched by the host's
+   * The name of the host's Proxmox node, or `NOT_A_NODE`. If the field is undefined, the node is matched by the host's
    * name or address.
    */
   readonly node?: string

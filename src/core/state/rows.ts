@@ -1,10 +1,10 @@
-import { cachedPerCollection } from './derived.ts'
+import { memoizeByCollection } from './memoize.ts'
 import type { State } from './types.ts'
 
 // These lists are cached, because most decisions iterate over them several times without changing them.
 
-export const operationsIn = cachedPerCollection((operations: State['operations']) => rowsOf(operations))
-export const requestsIn = cachedPerCollection((requests: State['requests']) => rowsOf(requests))
-export const alertsIn = cachedPerCollection((alerts: State['alerts']) => rowsOf(alerts))
+export const listOperations = memoizeByCollection((operations: State['operations']) => listRows(operations))
+export const listRequests = memoizeByCollection((requests: State['requests']) => listRows(requests))
+export const listAlertRecords = memoizeByCollection((alerts: State['alerts']) => listRows(alerts))
 
-const rowsOf = <Row>(rows: Readonly<Record<string, Row>>): readonly Row[] => Object.values(rows)
+const listRows = <Row>(rows: Readonly<Record<string, Row>>): readonly Row[] => Object.values(rows)

@@ -1,5 +1,5 @@
 import { isRecord } from '../json.ts'
-import type { DurableCollections, DurableName } from './types.ts'
+import type { DurableCollectionName, DurableCollections } from './types.ts'
 
 // Released versions read the same database, etcd keys and exported states, so these keep their original names. Adding
 // an entry here renames a field in the code only. Changing or removing a stored name breaks existing installations.
@@ -8,7 +8,7 @@ import type { DurableCollections, DurableName } from './types.ts'
 export const STORED_COLLECTION_NAMES = {
   requests: 'claims',
   operations: 'intents',
-} as const satisfies { readonly [C in DurableName]?: string }
+} as const satisfies { readonly [C in DurableCollectionName]?: string }
 
 /**
  * The stored name of each field that has a different name in the code. Paths use the code's names, and `*` stands for
@@ -61,7 +61,7 @@ export const STORED_FIELD_NAMES = {
   disarms: { permanent: 'forGood', mustRearmHa: 'haAsked', muxModified: 'muxTouched' },
   meta: { recordsProvenOutlets: 'notesProofs', inheritedPowerOns: 'inheritedDebts' },
 } as const satisfies {
-  readonly [C in DurableName]?: { readonly [P in FieldPath<DurableCollections[C][string]>]?: string }
+  readonly [C in DurableCollectionName]?: { readonly [P in FieldPath<DurableCollections[C][string]>]?: string }
 }
 
 /** The path of every field in `T`. */

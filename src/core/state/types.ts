@@ -1,19 +1,26 @@
-import type { AlertRecord } from '../alert-catalog/own-types.ts'
+import type { AlertRecord } from '../alert-catalog/built-in-types.ts'
 import type { ObservedAlertName } from '../alert-catalog/table.ts'
 import type { InboxItem } from '../alert-catalog/types.ts'
 import type { EventCode, GuardCode, Hold, Severity } from '../codes.ts'
-import type { At } from '../time.ts'
+import type { Instant } from '../time.ts'
 import type { ActionResult, PlanAction } from './features/cluster-actions.ts'
 import type { DisarmRow } from './features/disarm.ts'
 import type { Evidence, Verdict } from './features/evidence.ts'
 import type { GuestRecord } from './features/guests.ts'
-import type { FormerLeaderPendingPowerOn, MultiInstanceStatus } from './features/pair.ts'
-import type { Command, CommandResult, OutletFault, PowerOperation, PowerRequest, Reading } from './features/power.ts'
+import type { InheritedPowerOn, MultiInstanceStatus } from './features/pair.ts'
+import type {
+  Command,
+  CommandResult,
+  OutletFault,
+  PowerOperation,
+  PowerRequest,
+  TimedOutletReading,
+} from './features/power.ts'
 import type { RecoveryProof } from './features/proofs.ts'
 import type { UpdateObservation } from './features/update-observation.ts'
 import type { UpdateAction, UpdateOrder, UpdateRun } from './features/updates.ts'
 import type { LiveUpsState, MeasuredDurations, PowerOutage, StoredUpsState } from './features/ups.ts'
-import type { PowerPlanCluster, UpsReading } from './features/ups-site.ts'
+import type { PowerPlanCluster, UpsReading } from './features/ups-observation.ts'
 import type { Policy, WakeOnLan } from './policy.ts'
 
 /** The state of a host that must survive a restart. */
@@ -21,19 +28,19 @@ export type HostRecord = {
   readonly host: string
   readonly outage?: Outage
   /** Blocks further power cycles until an operator clears it or the host stays healthy. */
-  readonly lockout?: { readonly at: At; readonly sentence: string }
+  readonly lockout?: { readonly at: Instant; readonly sentence: string }
   /** The start times of up to 32 cycles, newest last, for the 24-hour limit. */
-  readonly cycleTimes: readonly At[]
-  readonly bootGraceUntil?: At
+  readonly cycleTimes: readonly Instant[]
+  readonly bootGraceUntil?: Instant
   /** The time of the host's first reply after its outlet was last turned on. */
-  readonly backAt?: At
+  readonly backAt?: Instant
   /** Set while Wake-on-LAN packets are sent to a host that was turned on and has not replied yet. */
-  readonly waking?: { readonly since: At; readonly purpose: 'recovery' | 'operator'; readonly sentAt?: At }
+  readonly waking?: { readonly since: Instant; readonly purpose: 'recovery' | 'operator'; readonly sentAt?: Instant }
   /** The reason why the outlet mapping is not trusted. A verified cycle or an operator clears it. */
-  readonly mappingSuspect?: { readonly at: At; readonly sentence: string }
+  readonly mappingSuspect?: { readonly at: Instant; readonly sentence: string }
   /** If the host does not come back from its last power cycle, its outlet mapping is marked suspect for this reason. */
   readonly mappingDoubt?: string
-  readonly mappingVerifiedAt?: At
+  readonly mappingVerifiedAt?: Instant
   /** The outlets, as `DEVICE/OUTLET`, that a supervised cycle or a recovery has proven to power the host. */
   readonly provenOutlets?: readonly string[]
   /** The most recent tests and recoveries that brought the host back, newest last. */
@@ -44,10 +51,10 @@ export type HostRecord = {
     readonly outlets?: readonly string[]
     readonly stoppedResponding: boolean
     /** The times at which the outlets were verified off and turned on. `since` is when they were verified on. */
-    readonly offAt?: At
-    readonly onAt?: At
-    readonly since: At
-    readonly until: At
+    readonly offAt?: Instant
+    readonly onAt?: Instant
+    readonly since: Instant
+    readonly until: Instant
   }
 }
 
@@ -56,20 +63,20 @@ export type HostRecord = {
  */
 export type Outage = {
   readonly id: string
-  readonly startedAt: At
+  readonly startedAt: Instant
   readonly verdict: Verdict
   readonly cycles: number
   /** The number of cycles that were only reported in dry-run mode. */
   readonly wouldCycles: number
-  readonly wouldCycleAt?: At
-  readonly recoveredAt?: At
+  readonly wouldCycleAt?: Instant
+  readonly recoveredAt?: Instant
   /** The time at which the host last went down again after recovering during this outage. */
-  readonly relapsedAt?: At
+  readonly relapsedAt?: Instant
   readonly limitReported?: boolean
   /** The outlets of the last completed power cycle. */
   readonly cycledBy?: readonly string[]
   /** The time at which the last power cycle turned the outlets on. */
-  readonly onAt?: At
+  readonly onAt?: Instant
   /** The time from the host's last reply until it counted as down, measured at its most recent failure. */
   readonly noticeMs?: number
 }
@@ -79,7 +86,7 @@ export type PinnedDeviceIdentity = {
   readonly device: string
   readonly deviceId: string
   readonly model: string
-  readonly at: At
+  readonly at: Instant
   readonly aliases: Readonly<Record<string, string>>
   /** All outlets of the device, or undefined if its driver cannot list them. */
   readonly outlets?: readonly string[]
@@ -89,17 +96,22 @@ export type PinnedDeviceIdentity = {
 export type OutletRecord = {
   readonly key: string
   /** The time since which the outlet has been off without the watchdog having turned it off. */
-  readonly manuallyOffSince?: At
+  readonly manuallyOffSince?: Instant
   /**
    * The reason why the device's protection turned the outlet off. It is kept until the outlet is on again, because a
    * device stops reporting it after cooling down.
    */
   readonly tripped?: string
   /** The request that keeps the outlet off. The outlet is turned on again when the request ends. */
-  readonly offOnPurpose?: { readonly request: string; readonly target: string; readonly by: string; readonly at: At }
+  readonly offOnPurpose?: {
+    readonly request: string
+    readonly target: string
+    readonly by: string
+    readonly at: Instant
+  }
   readonly lastState?: 'on' | 'off' | 'unknown'
   /** The time until which a device timer that could not be disarmed may turn the outlet on. */
-  readonly timerUntil?: At
+  readonly timerUntil?: Instant
 }
 
 export type Meta = {
@@ -108,8 +120,8 @@ export type Meta = {
   readonly nextId: number
   /** The boot ID at the watchdog's last start, and the time of that boot if it was a reboot. */
   readonly lastBootId?: string
-  readonly rebootedAt?: At
-  readonly lastCycleEndedAt?: At
+  readonly rebootedAt?: Instant
+  readonly lastCycleEndedAt?: Instant
   readonly forcedDryRun?: string
   /** The last reported number of nodes in each Proxmox cluster. */
   readonly clusterSizes?: Readonly<Record<string, number>>
@@ -119,40 +131,43 @@ export type Meta = {
    * The outlets that former leaders may still turn on, and the times of recent takeovers. Both are used only with
    * several instances.
    */
-  readonly inheritedPowerOns?: Readonly<Record<string, FormerLeaderPendingPowerOn>>
-  readonly takeovers?: readonly At[]
+  readonly inheritedPowerOns?: Readonly<Record<string, InheritedPowerOn>>
+  readonly takeovers?: readonly Instant[]
 }
 
-const rowsOfType = <Row>(): Record<string, Row> => ({})
+const emptyCollection = <Row>(): Record<string, Row> => ({})
 
 /** The durable collections and the types of their rows. Every other list of them is derived from this one. */
 const DURABLE_COLLECTIONS = {
-  hosts: rowsOfType<HostRecord>(),
-  requests: rowsOfType<PowerRequest>(),
-  operations: rowsOfType<PowerOperation>(),
-  commands: rowsOfType<Command>(),
-  pins: rowsOfType<PinnedDeviceIdentity>(),
-  outlets: rowsOfType<OutletRecord>(),
+  hosts: emptyCollection<HostRecord>(),
+  requests: emptyCollection<PowerRequest>(),
+  operations: emptyCollection<PowerOperation>(),
+  commands: emptyCollection<Command>(),
+  pins: emptyCollection<PinnedDeviceIdentity>(),
+  outlets: emptyCollection<OutletRecord>(),
   /** The watchdog's own alerts, by name and subject. */
-  alerts: rowsOfType<AlertRecord>(),
-  upsUnits: rowsOfType<StoredUpsState>(),
-  powerOutages: rowsOfType<PowerOutage>(),
-  learnedTimes: rowsOfType<MeasuredDurations>(),
-  updateRuns: rowsOfType<UpdateRun>(),
+  alerts: emptyCollection<AlertRecord>(),
+  upsUnits: emptyCollection<StoredUpsState>(),
+  powerOutages: emptyCollection<PowerOutage>(),
+  learnedTimes: emptyCollection<MeasuredDurations>(),
+  updateRuns: emptyCollection<UpdateRun>(),
   /** Node watchdogs that are disarmed or have to be armed again, by `CLUSTER/NODE`. */
-  disarms: rowsOfType<DisarmRow>(),
+  disarms: emptyCollection<DisarmRow>(),
   /** The record of each VM's resets, which is used to enforce the reset limits, by `CLUSTER/qemu/VMID`. */
-  guestRecords: rowsOfType<GuestRecord>(),
-  meta: rowsOfType<Meta>(),
+  guestRecords: emptyCollection<GuestRecord>(),
+  meta: emptyCollection<Meta>(),
 }
 
 export type DurableCollections = typeof DURABLE_COLLECTIONS
-export type DurableName = keyof DurableCollections
-export const DURABLE_COLLECTION_NAMES = Object.keys(DURABLE_COLLECTIONS) as readonly DurableName[]
+export type DurableCollectionName = keyof DurableCollections
+export const DURABLE_COLLECTION_NAMES = Object.keys(DURABLE_COLLECTIONS) as readonly DurableCollectionName[]
 
 /** Returns an object that has `make(name)` under the name of each durable collection. */
-export function mapDurable<T>(make: (name: DurableName) => T): Record<DurableName, T> {
-  return Object.fromEntries(DURABLE_COLLECTION_NAMES.map((name) => [name, make(name)])) as Record<DurableName, T>
+export function mapDurableCollections<T>(make: (name: DurableCollectionName) => T): Record<DurableCollectionName, T> {
+  return Object.fromEntries(DURABLE_COLLECTION_NAMES.map((name) => [name, make(name)])) as Record<
+    DurableCollectionName,
+    T
+  >
 }
 
 /** The stored state that a new process reads from its journal. */
@@ -163,33 +178,33 @@ export type LiveHostState = {
   readonly host: string
   readonly latest: Readonly<Record<string, Evidence>>
   readonly verdict: Verdict
-  readonly verdictSince: At
+  readonly verdictSince: Instant
   /** The number of consecutive rounds without a reply. */
   readonly failures: number
   readonly unknownRounds: number
   /** The number of consecutive rounds in which the kernel replied but the userland did not. */
   readonly wedgedRounds: number
   /** The time since which the host has failed its probes while its peers see it as a member. */
-  readonly contradictedSince?: At
+  readonly contradictedSince?: Instant
   /** The send times of the last probe that got any reply, and of the last that got a reply from the userland. */
-  readonly lastLifeAt?: At
-  readonly lastUserlandLifeAt?: At
-  readonly healthySince?: At
+  readonly lastLifeAt?: Instant
+  readonly lastUserlandLifeAt?: Instant
+  readonly healthySince?: Instant
   readonly refusals: readonly Hold<GuardCode>[]
-  readonly refusedSince?: At
+  readonly refusedSince?: Instant
   readonly heldTold?: boolean
   /** The last operation that was cancelled before cutting power, and the number of consecutive cancellations. */
-  readonly abandoned?: { readonly at: At; readonly times: number; readonly sentence: string }
+  readonly abandoned?: { readonly at: Instant; readonly times: number; readonly sentence: string }
 }
 
 export type LiveDeviceState = {
   readonly device: string
   readonly reachable: boolean | undefined
-  readonly since: At
+  readonly since: Instant
   readonly lastError?: { readonly code: string; readonly sentence: string }
-  readonly readings: Readonly<Record<string, Reading>>
+  readonly readings: Readonly<Record<string, TimedOutletReading>>
   /** The time since which each outlet has exceeded its power limit. */
-  readonly highPower: Readonly<Record<string, { readonly since: At; readonly told: boolean }>>
+  readonly highPower: Readonly<Record<string, { readonly since: Instant; readonly told: boolean }>>
   /** The faults that the last check found in outlets that feed hosts, by outlet. */
   readonly faults?: Readonly<Record<string, readonly OutletFault[]>>
   readonly troubleTold: boolean
@@ -200,16 +215,16 @@ export type LiveDeviceState = {
 export type ProbeRoundState = {
   readonly key: 'now'
   readonly round: number
-  readonly at: At
+  readonly at: Instant
   /** The start time of this process. Anything from before the start is at least as old as the process. */
-  readonly startedAt: At
-  readonly graceFrom: At
-  readonly lastTickAt: At
+  readonly startedAt: Instant
+  readonly graceFrom: Instant
+  readonly lastTickAt: Instant
   readonly referencesAnswer: boolean | undefined
-  readonly isolatedSince?: At
+  readonly isolatedSince?: Instant
   /** The time since which each cluster has had too many unresponsive hosts. */
-  readonly storms: Readonly<Record<string, At>>
-  readonly stormCanary?: { readonly host: string; readonly at: At }
+  readonly storms: Readonly<Record<string, Instant>>
+  readonly stormCanary?: { readonly host: string; readonly at: Instant }
   readonly storeOk: boolean
   readonly brokenChannels: readonly string[]
   readonly stopping: boolean
@@ -225,7 +240,7 @@ export type ClusterFeeds = {
    * The reported status of each Proxmox cluster, by the cluster name in the hosts' configuration. A cluster has no
    * entry until one of its nodes has reported.
    */
-  readonly peers: Readonly<Record<string, PeersView>>
+  readonly peers: Readonly<Record<string, ClusterPeerStatus>>
   /** The clusters whose nodes are polled. */
   readonly peersConfigured: readonly string[]
   /** The number of API endpoints that are polled in each cluster. */
@@ -236,9 +251,9 @@ export type ClusterFeeds = {
  * The status that the members of one Proxmox cluster report about the configured hosts. Hosts that are not nodes of the
  * cluster are omitted.
  */
-export type PeersView = {
+export type ClusterPeerStatus = {
   /** The time at which this view of the cluster was read from a reliable node. */
-  readonly at: At
+  readonly at: Instant
   readonly quorate: boolean
   /** The hosts that are nodes of the cluster, whether online or offline. */
   readonly nodes: readonly string[]
@@ -261,14 +276,14 @@ export type PeersView = {
    * The time since which the cluster has had any storage problem. The core sets this field when it receives the
    * cluster's status.
    */
-  readonly storageTroubleSince?: At
+  readonly storageTroubleSince?: Instant
   readonly tasks: Readonly<Record<string, string>>
-  readonly cleanStops: Readonly<Record<string, { readonly kind: 'rebooting' | 'shut-down'; readonly at: At }>>
+  readonly cleanStops: Readonly<Record<string, { readonly kind: 'rebooting' | 'shut-down'; readonly at: Instant }>>
   readonly inMaintenance: readonly string[]
   /** The hosts that run a guest with one of the watchdog's own addresses. */
   readonly carriesUs: readonly string[]
   /** The boot time of each host according to its own uptime, and when that was read. */
-  readonly boots?: Readonly<Record<string, { readonly at: At; readonly readAt: At }>>
+  readonly boots?: Readonly<Record<string, { readonly at: Instant; readonly readAt: Instant }>>
   /** The number of nodes in the cluster, including those that are not configured as hosts. */
   readonly size?: number
   /** The reports of the other nodes about each host that is a node. A host's report about itself is excluded. */
@@ -277,7 +292,7 @@ export type PeersView = {
 
 export type PeerReports = {
   /** The time of the newest usable report, or undefined if no other node has reported recently. */
-  readonly at?: At
+  readonly at?: Instant
   /** Whether one of the reporting nodes has quorum. */
   readonly quorate: boolean
   /** The nodes that saw the host as a member at their last poll. */
@@ -286,11 +301,11 @@ export type PeerReports = {
    * The unreachable nodes and QDevice that could have quorum among themselves if none of the reporting nodes has
    * quorum. The field is undefined until their votes are known.
    */
-  readonly elsewhere?: UnseenVotes
+  readonly elsewhere?: UnreachableVotes
 }
 
 /** The votes that may be cast in a partition that no responding node can see. */
-export type UnseenVotes = {
+export type UnreachableVotes = {
   readonly neededVotes: number
   /** The votes of configured hosts, by name. */
   readonly hosts: Readonly<Record<string, number>>
@@ -330,7 +345,7 @@ export type ServiceChange = Extract<Change, { readonly collection: 'disarms' | '
 export type Event = {
   readonly code: EventCode
   readonly severity: Severity
-  readonly at: At
+  readonly at: Instant
   readonly host?: string
   readonly device?: string
   readonly outlet?: string
@@ -348,9 +363,9 @@ export type DevicePoll =
       readonly kind: 'device-read'
       readonly device: string
       readonly identity?: { readonly deviceId: string; readonly model: string }
-      readonly readings: Readonly<Record<string, Reading>>
+      readonly readings: Readonly<Record<string, TimedOutletReading>>
       /** Whether the readings cover all outlets of the device. */
-      readonly areAll?: boolean
+      readonly coversAllOutlets?: boolean
     }
   | { readonly kind: 'device-failed'; readonly device: string; readonly code: string; readonly sentence: string }
 
@@ -363,7 +378,7 @@ export type Input =
   | {
       readonly kind: 'started'
       readonly breadcrumbs: readonly FoundBreadcrumb[]
-      readonly storeLost?: string
+      readonly stateLossReason?: string
       readonly unreadBreadcrumbs?: { readonly lastId: number }
     }
   /**
@@ -381,7 +396,7 @@ export type Input =
    * Several device polls, which are delivered as one batch to save work, because every decision iterates over all
    * hosts.
    */
-  | { readonly kind: 'devices-looked-at'; readonly looks: readonly DevicePoll[] }
+  | { readonly kind: 'devices-looked-at'; readonly devicePolls: readonly DevicePoll[] }
   | { readonly kind: 'command-result'; readonly command: string; readonly result: CommandResult }
   | { readonly kind: 'operator'; readonly order: OperatorRequest }
   | { readonly kind: 'fed'; readonly feeds: ClusterFeeds }
@@ -439,7 +454,7 @@ export type FoundBreadcrumb = {
   readonly outlet: string
   readonly deviceId?: string
   readonly reason: string
-  readonly offAt: At
+  readonly offAt: Instant
   readonly holdMs: number
 }
 
@@ -493,7 +508,7 @@ export type Decision = {
   readonly incoming: readonly InboxItem[]
   readonly effects: readonly Effect[]
   /** The time of the next decision, unless an input arrives earlier. */
-  readonly wakeAt?: At
+  readonly wakeAt?: Instant
 }
 
 export type Takeover = {
@@ -511,7 +526,7 @@ export type PairInput = {
   readonly rows?: readonly Change[]
   readonly takeover?: Takeover
   /** The reason why the rows may be incomplete. Automatic switching is then suspended until an operator resumes it. */
-  readonly doubt?: string
+  readonly uncertaintyReason?: string
   /** Whether this process was stalled for so long that its etcd lease expired unnoticed. */
-  readonly stoodStill?: boolean
+  readonly wasStalled?: boolean
 }

@@ -1,40 +1,40 @@
-import { holdsOn } from '../actions/holds.ts'
+import { listActiveHolds } from '../actions/holds.ts'
 import type { Hold } from '../codes.ts'
-import { list } from '../phrase.ts'
-import { activeUpdateRun } from '../queries/live-update.ts'
+import { formatList } from '../format.ts'
+import { activeUpdateRun } from '../queries/active-update.ts'
 import type { HostFacts, HostProblem } from '../state/features/update-host.ts'
 import type { UpdateClusterState } from '../state/features/update-observation.ts'
 import type { UpdatesPolicy } from '../state/features/updates.ts'
 import type { State } from '../state/types.ts'
-import type { At } from '../time.ts'
+import type { Instant } from '../time.ts'
+import { findTwoNodePeer, runningGuestsOnNode } from './cluster-state.ts'
 import type { HostContext, InspectedHostContext } from './host-context.ts'
-import { otherNodeOfTwoNodeCluster, runningGuestsOnNode } from './site.ts'
 
-function waitIf(holds: boolean, code: string, sentence: string): Hold[] {
-  return holds ? [{ code, sentence }] : []
+function waitIf(condition: boolean, code: string, sentence: string): Hold[] {
+  return condition ? [{ code, sentence }] : []
 }
 
-export function stopIf(holds: boolean, code: string, sentence: string): Hold[] {
-  return holds ? [{ code, sentence, lasting: true }] : []
+export function stopIf(condition: boolean, code: string, sentence: string): Hold[] {
+  return condition ? [{ code, sentence, lasting: true }] : []
 }
 
 /** Returns a reason to wait if a power failure is in progress. An update waits for it to end without a deadline. */
-export function powerFailureBlocker(state: State, now: At): Hold | undefined {
-  return holdsOn(state, 'update', {}, now, ['battery'])[0]
+export function powerFailureBlocker(state: State, now: Instant): Hold | undefined {
+  return listActiveHolds(state, 'update', {}, now, ['battery'])[0]
 }
 
 /**
  * Returns the cluster conditions that block an update. They are rechecked before every action that takes the host
  * further out of service.
  */
-export function clusterBlockers(state: State, context: HostContext, now: At): Hold[] {
+export function clusterBlockers(state: State, context: HostContext, now: Instant): Hold[] {
   const { site, node } = context
-  const { doubt, ha, tasks } = site
-  const locked = runningGuestsOnNode(site, node.node).filter((guest) => guest.locked)
+  const { uncertaintyReason, ha, tasks } = site
+  const lockedGuests = runningGuestsOnNode(site, node.node).filter((guest) => guest.locked)
   return [
     ...nodeBlockers(state, context),
     ...quorumBlockers(state, context),
-    ...waitIf(doubt !== undefined, 'split-brain-risk', doubt ?? ''),
+    ...waitIf(uncertaintyReason !== undefined, 'split-brain-risk', uncertaintyReason ?? ''),
     ...waitIf(ha.busy !== undefined, 'ha-transition', ha.busy ?? ''),
     ...waitIf(
       ha.disarmed && !isDisarmedByUpdate(state),
@@ -42,22 +42,26 @@ export function clusterBlockers(state: State, context: HostContext, now: At): Ho
       'HA is disarmed and will ignore maintenance commands until it is re-armed.',
     ),
     ...tasks.map((sentence) => ({ code: 'task-running', sentence })),
-    ...locked.map(({ name, lock }) => ({ code: 'guest-locked', sentence: `${name} is locked (${lock}).` })),
+    ...lockedGuests.map(({ name, lock }) => ({ code: 'guest-locked', sentence: `${name} is locked (${lock}).` })),
     ...cephBlockers(site),
-    ...holdsOn(state, 'update-take-out', {}, now, ['battery']),
+    ...listActiveHolds(state, 'update-take-out', {}, now, ['battery']),
   ]
 }
 
-function nodeBlockers(state: State, { site, node: own }: HostContext): Hold[] {
-  const switched = Object.values(state.operations).map(({ target }) => target)
+function nodeBlockers(state: State, { site, node: ownNode }: HostContext): Hold[] {
+  const switchingTargets = Object.values(state.operations).map(({ target }) => target)
   return site.nodes.flatMap(({ node, host = '', online, stopping, inMaintenance }) => {
     if (!online) return [{ code: 'node-offline', sentence: `${node} is offline.` }]
     return [
       // Corosync takes seconds to notice a failed node, so the probes may detect it first.
       ...waitIf((state.hostsNow[host]?.failures ?? 0) > 0, 'node-offline', `${node} is not responding to probes.`),
       ...waitIf(stopping, 'node-stopping', `${node} is shutting down, or is restarting its HA service.`),
-      ...waitIf(switched.includes(host), 'cycle-in-flight', `${node} is being turned on, turned off or power-cycled.`),
-      ...waitIf(inMaintenance && node !== own.node, 'maintenance', `${node} is in HA maintenance.`),
+      ...waitIf(
+        switchingTargets.includes(host),
+        'cycle-in-flight',
+        `${node} is being turned on, turned off or power-cycled.`,
+      ),
+      ...waitIf(inMaintenance && node !== ownNode.node, 'maintenance', `${node} is in HA maintenance.`),
     ]
   })
 }
@@ -70,23 +74,23 @@ function isDisarmedByUpdate(state: State): boolean {
 function quorumBlockers(state: State, { site, node: { node } }: HostContext): Hold[] {
   const { margin, nodes, ha } = site
   if (nodes.length === 1) return []
-  const isOneOfTwo = otherNodeOfTwoNodeCluster(site, node) !== undefined
-  if (isOneOfTwo && state.policy.updates?.twoNodes === 'disarm-ha') {
-    const isNeeded = ha.inUse || ha.holding.length > 0
+  const isTwoNodeCluster = findTwoNodePeer(site, node) !== undefined
+  if (isTwoNodeCluster && state.policy.updates?.twoNodes === 'disarm-ha') {
+    const needsDisarm = ha.inUse || ha.holding.length > 0
     return stopIf(
-      isNeeded && ha.cannotRelease !== undefined,
+      needsDisarm && ha.disarmBlocker !== undefined,
       'privileges',
-      `HA cannot be disarmed: ${ha.cannotRelease}.`,
+      `HA cannot be disarmed: ${ha.disarmBlocker}.`,
     )
   }
   if (margin.qdevice !== 'none' && margin.qdevice !== 'connected') {
-    const where = margin.withQdevice === undefined ? '' : ' on every node'
-    return [{ code: 'qdevice', sentence: `The QDevice is not voting${where}; check pvecm status.` }]
+    const scopeSuffix = margin.withQdevice === undefined ? '' : ' on every node'
+    return [{ code: 'qdevice', sentence: `The QDevice is not voting${scopeSuffix}; check pvecm status.` }]
   }
-  if (margin.losingCosts[node] === true) {
+  if (margin.isQuorumCritical[node] === true) {
     const lasting = margin.missingVotes === 0
     const sentence = `Without ${node} the cluster would lose quorum: it has ${margin.presentVotes} votes and needs ${margin.neededVotes}.`
-    const remedy = `Add a QDevice or a node${isOneOfTwo ? ', or set updates.twoNodes to disarm-ha' : ''}.`
+    const remedy = `Add a QDevice or a node${isTwoNodeCluster ? ', or set updates.twoNodes to disarm-ha' : ''}.`
     return [{ code: 'quorum-cost', sentence: lasting ? `${sentence} ${remedy}` : sentence, lasting }]
   }
   // The margin treats the QDevice as independent of the nodes.
@@ -102,31 +106,35 @@ function quorumBlockers(state: State, { site, node: { node } }: HostContext): Ho
 }
 
 export function cephBlockers({ ceph }: UpdateClusterState): Hold[] {
-  const troubles = ceph?.troubles ?? []
-  return waitIf(troubles.length > 0, 'ceph', `Ceph is not healthy: ${list(troubles)}.`)
+  const healthIssues = ceph?.troubles ?? []
+  return waitIf(healthIssues.length > 0, 'ceph', `Ceph is not healthy: ${formatList(healthIssues)}.`)
 }
 
 /**
  * Returns the blocking conditions that are checked only before work on a host begins, because the update itself raises
  * alerts and delays replication.
  */
-export function updateStartBlockers(state: State, policy: UpdatesPolicy, context: HostContext, now: At): Hold[] {
+export function updateStartBlockers(state: State, policy: UpdatesPolicy, context: HostContext, now: Instant): Hold[] {
   const { site, node, alerts, patching } = context
   // Another watchdog instance may go down with this host, which could cost etcd its majority.
   const isDegraded = state.alerts['WatchdogPairDegraded/']?.raised?.holds === true
   const { missingPrivileges: missing, replication } = site
-  const stale = replication.filter(({ isStale }) => isStale).map(({ job }) => job)
-  const low = (state.policy.ups?.units ?? [])
+  const staleJobs = replication.filter(({ isStale }) => isStale).map(({ job }) => job)
+  const lowChargeUnits = (state.policy.ups?.units ?? [])
     .map(({ name }) => name)
     .filter((name) => (state.upsNow[name]?.heard?.chargePercent ?? 100) < policy.minChargePercent)
   return [
-    ...stopIf(missing.length > 0, 'privileges', `The API token lacks ${list(missing)}.`),
+    ...stopIf(missing.length > 0, 'privileges', `The API token lacks ${formatList(missing)}.`),
     ...waitIf(node.inMaintenance, 'maintenance', `${node.node} is in HA maintenance.`),
-    ...waitIf(stale.length > 0, 'replication', `Replication is failing or overdue: ${list(stale)}.`),
-    ...waitIf(low.length > 0, 'ups-charge', `UPS ${list(low)} has less than ${policy.minChargePercent} % charge.`),
+    ...waitIf(staleJobs.length > 0, 'replication', `Replication is failing or overdue: ${formatList(staleJobs)}.`),
+    ...waitIf(
+      lowChargeUnits.length > 0,
+      'ups-charge',
+      `UPS ${formatList(lowChargeUnits)} has less than ${policy.minChargePercent} % charge.`,
+    ),
     ...waitIf(isDegraded, 'pair-degraded', 'Not all watchdog instances are healthy.'),
-    ...holdsOn(state, 'update-take-out', { patching }, now, ['work']),
-    ...waitIf(alerts.length > 0, 'blocking-alert', `A blocking alert is firing: ${list(alerts)}.`),
+    ...listActiveHolds(state, 'update-take-out', { patching }, now, ['work']),
+    ...waitIf(alerts.length > 0, 'blocking-alert', `A blocking alert is firing: ${formatList(alerts)}.`),
   ]
 }
 
@@ -138,7 +146,7 @@ export function serviceBlockers({ host, facts: { servicesDown } }: InspectedHost
   return waitIf(
     servicesDown.length > 0,
     'services',
-    `These services are not running on ${host}: ${list(servicesDown)}.`,
+    `These services are not running on ${host}: ${formatList(servicesDown)}.`,
   )
 }
 
@@ -149,6 +157,6 @@ export function hostProblemBlockers(problems: readonly HostProblem[], reboots: b
 }
 
 /** Proxmox does not write /run/reboot-required for a new kernel, so the kernels are compared. */
-export function rebootReasonsOf({ boot, rebootReasons }: HostFacts): readonly string[] {
+export function listRebootReasons({ boot, rebootReasons }: HostFacts): readonly string[] {
   return [...(boot.runningKernel === boot.nextKernel ? [] : [`kernel ${boot.nextKernel}`]), ...rebootReasons]
 }

@@ -8,7 +8,7 @@ import type {
   UpdateObservation,
 } from '../state/features/update-observation.ts'
 import type { HostUpdate } from '../state/features/updates.ts'
-import { feedsOf } from '../state/initial.ts'
+import { getClusterFeeds } from '../state/initial.ts'
 import type { State } from '../state/types.ts'
 
 /**
@@ -32,18 +32,18 @@ export type InspectedHostContext = HostContext & { readonly facts: HostFacts }
 
 type HostContextResult<Found> = Result<{ context: Found }, Hold & { readonly ok: false }>
 
-export function hostContextOf(
+export function buildHostContext(
   state: State,
   observation: UpdateObservation,
   { host, cluster }: HostUpdate,
 ): HostContextResult<HostContext> {
-  const site = observation.sites[cluster]
-  const seen = observation.hosts[host]
-  if (site === undefined || seen === undefined) {
+  const site = observation.clusterStates[cluster]
+  const hostObservation = observation.hosts[host]
+  if (site === undefined || hostObservation === undefined) {
     const sentence = `No node with quorum is responding in cluster ${cluster}. Run proxmox-watchdog cluster to see why.`
     return { ok: false, code: 'cluster-unknown', sentence }
   }
-  const node = site.nodes.find((each) => each.host === host)
+  const node = site.nodes.find((candidate) => candidate.host === host)
   if (node === undefined) {
     const sentence = `${host} is not a node of cluster ${cluster}. List the hosts to update in updates.hosts.`
     return { ok: false, code: 'not-a-node', sentence, lasting: true }
@@ -51,7 +51,7 @@ export function hostContextOf(
   return {
     ok: true,
     context: {
-      ...seen,
+      ...hostObservation,
       host,
       site,
       node,
@@ -62,21 +62,24 @@ export function hostContextOf(
   }
 }
 
-export function inspectedHostContextOf(
+export function buildInspectedHostContext(
   state: State,
   observation: UpdateObservation,
   host: HostUpdate,
 ): HostContextResult<InspectedHostContext> {
-  const seen = hostContextOf(state, observation, host)
-  if (!seen.ok) return seen
-  const { inspected } = seen.context
-  if (inspected.ok) return { ok: true, context: { ...seen.context, facts: inspected.facts } }
+  const result = buildHostContext(state, observation, host)
+  if (!result.ok) return result
+  const { inspected } = result.context
+  if (inspected.ok) return { ok: true, context: { ...result.context, facts: inspected.facts } }
   // Once work on the host has begun, an SSH failure counts as temporary, so that a lost connection does not leave the
   // host out of service.
   return { ok: false, code: 'ssh', sentence: inspected.sentence, lasting: host.startedAt === undefined }
 }
 
 export function isWatchdogHost(state: State, name: string): boolean {
-  const host = state.policy.hosts.find((each) => each.name === name)
-  return host !== undefined && (host.runsHere || feedsOf(state).peers[host.cluster]?.carriesUs.includes(name) === true)
+  const host = state.policy.hosts.find((candidate) => candidate.name === name)
+  return (
+    host !== undefined &&
+    (host.runsHere || getClusterFeeds(state).peers[host.cluster]?.carriesUs.includes(name) === true)
+  )
 }

@@ -1,17 +1,17 @@
-import { holdsOn } from '../actions/holds.ts'
-import { respondToOperator } from '../orders/answer.ts'
-import { list } from '../phrase.ts'
-import { hostOf } from '../power/arbiter.ts'
-import { activeUpdateRun, currentHost, hasStopped } from '../queries/live-update.ts'
-import { runNameOf } from '../queries/proofs.ts'
+import { listActiveHolds } from '../actions/holds.ts'
+import { formatList } from '../format.ts'
+import { respondToOperator } from '../orders/respond.ts'
+import { findHostPolicy } from '../power/arbiter.ts'
+import { activeUpdateRun, currentHost, hasUpdateStopped } from '../queries/active-update.ts'
+import { getRunDisplayName } from '../queries/proofs.ts'
 import { type CodedFailure, failure, type Result } from '../result.ts'
 import type { Draft } from '../state/draft.ts'
 import type { HostUpdate, RunOptions, UpdateOrder, UpdateRun, UpdatesPolicy } from '../state/features/updates.ts'
-import { roundOf } from '../state/initial.ts'
+import { getRoundState } from '../state/initial.ts'
 import type { State } from '../state/types.ts'
-import { type At, elapsedMs } from '../time.ts'
+import { elapsedMs, type Instant } from '../time.ts'
 import { isWatchdogHost, MAX_OBSERVATION_AGE_MS } from './host-context.ts'
-import { planProof } from './proof/plan.ts'
+import { planOutletTest } from './proof/plan.ts'
 import { endRun } from './steps/finish.ts'
 
 type OrderResponse = { readonly ok: boolean; readonly code: string; readonly sentence: string }
@@ -20,8 +20,8 @@ type OrderResponse = { readonly ok: boolean; readonly code: string; readonly sen
 export function handleUpdateOrder(draft: Draft, order: UpdateOrder): void {
   const { ok, code, sentence } = dispatchOrder(draft, order)
   if (!ok) {
-    const what = order.order === 'prove' ? `test ${order.host}` : `${order.order} the update`
-    draft.report('order-refused', `The request from ${order.by} to ${what} was refused. ${sentence}`, {
+    const action = order.order === 'prove' ? `test ${order.host}` : `${order.order} the update`
+    draft.report('order-refused', `The request from ${order.by} to ${action} was refused. ${sentence}`, {
       guards: [code],
     })
   }
@@ -29,10 +29,10 @@ export function handleUpdateOrder(draft: Draft, order: UpdateOrder): void {
 }
 
 function dispatchOrder(draft: Draft, order: UpdateOrder): OrderResponse {
-  if (roundOf(draft.state).stopping)
+  if (getRoundState(draft.state).stopping)
     return failure('stopping', 'The watchdog is stopping and no longer accepts requests.')
   if (order.order === 'run') return startUpdate(draft, order)
-  if (order.order === 'prove') return startProof(draft, order)
+  if (order.order === 'prove') return startOutletTest(draft, order)
   const run = activeUpdateRun(draft.state)
   if (run === undefined) return failure('no-update', 'No update is in progress.')
   if (order.order === 'pause') return pauseUpdate(draft, run, order.by)
@@ -42,34 +42,35 @@ function dispatchOrder(draft: Draft, order: UpdateOrder): OrderResponse {
 /**
  * Creates a rolling update. The canary host goes first, and the watchdog's own host goes last even if it is the canary.
  */
-export function newRun(
+export function createUpdateRun(
   state: State,
   options: RunOptions,
   by: string,
-  now: At,
+  now: Instant,
 ): Result<{ run: UpdateRun; policy: UpdatesPolicy }, CodedFailure> {
   const policy = state.policy.updates
   if (policy === undefined) return failure('not-configured', 'Updates are not configured: add `updates: {}`.')
-  const active = activeUpdateRun(state)
-  if (active !== undefined) {
-    const what = active.isProof ? `A ${runNameOf(active)}` : 'An update'
+  const activeRun = activeUpdateRun(state)
+  if (activeRun !== undefined) {
+    const runLabel = activeRun.isProof ? `A ${getRunDisplayName(activeRun)}` : 'An update'
     return failure(
       'update-in-progress',
-      `${what} is already in progress. Run proxmox-watchdog updates status for details.`,
+      `${runLabel} is already in progress. Run proxmox-watchdog updates status for details.`,
     )
   }
   const { only = policy.hosts, securityOnly = policy.securityOnly } = options
-  const unknown = only.filter((host) => !policy.hosts.includes(host))
-  if (unknown.length > 0 || only.length === 0) {
-    const wrong = only.length === 0 ? 'No host was specified' : `Updates are not configured for ${list(unknown)}`
-    return failure('unknown-host', `${wrong}. Choose from ${list(policy.hosts)}.`)
+  const unknownHosts = only.filter((host) => !policy.hosts.includes(host))
+  if (unknownHosts.length > 0 || only.length === 0) {
+    const problem =
+      only.length === 0 ? 'No host was specified' : `Updates are not configured for ${formatList(unknownHosts)}`
+    return failure('unknown-host', `${problem}. Choose from ${formatList(policy.hosts)}.`)
   }
   const rank = (host: string) => (isWatchdogHost(state, host) ? 2 : host === policy.canary?.host ? 0 : 1)
   const hosts = policy.hosts
     .filter((host) => only.includes(host))
     .sort((a, b) => rank(a) - rank(b))
     .map((host): HostUpdate => {
-      const cluster = hostOf(state, host)?.cluster ?? ''
+      const cluster = findHostPolicy(state, host)?.cluster ?? ''
       return { host, cluster, step: 'pending', since: now, result: 'not-updated', storages: [], guests: [], notes: [] }
     })
   const ignoresWindows = options.now === true
@@ -91,65 +92,73 @@ export function newRun(
 }
 
 function startUpdate(draft: Draft, order: UpdateOrder & RunOptions): OrderResponse {
-  const made = newRun(draft.state, order, order.by, draft.now)
-  if (!made.ok) return made
-  const [objection] = holdsOn(draft.state, 'update-order', {}, draft.now)
-  if (objection !== undefined) return failure(objection.code, objection.sentence)
-  const run = { ...made.run, id: draft.newId('update') }
+  const result = createUpdateRun(draft.state, order, order.by, draft.now)
+  if (!result.ok) return result
+  const [blocker] = listActiveHolds(draft.state, 'update-order', {}, draft.now)
+  if (blocker !== undefined) return failure(blocker.code, blocker.sentence)
+  const run = { ...result.run, id: draft.newId('update') }
   draft.put('updateRuns', run.id, run)
-  const sentence = `The ${run.securityOnly ? 'security ' : ''}update of ${list(run.hosts.map(({ host }) => host))} has started.`
+  const sentence = `The ${run.securityOnly ? 'security ' : ''}update of ${formatList(run.hosts.map(({ host }) => host))} has started.`
   draft.report('update-started', `${order.by}: ${sentence}`)
   return { ok: true, code: 'started', sentence }
 }
 
-/** Creates an update run for testing one host. `planProof` then adds the details of the test. */
-export function newProofRun(state: State, host: string, by: string, now: At): ReturnType<typeof newRun> {
-  const made = newRun(state, { only: [host], now: true }, by, now)
-  if (made.ok || made.code !== 'unknown-host') return made
-  const why =
-    hostOf(state, host) === undefined
+/** Creates an update run for testing one host. `planOutletTest` then adds the details of the test. */
+export function createOutletTestRun(
+  state: State,
+  host: string,
+  by: string,
+  now: Instant,
+): ReturnType<typeof createUpdateRun> {
+  const result = createUpdateRun(state, { only: [host], now: true }, by, now)
+  if (result.ok || result.code !== 'unknown-host') return result
+  const reason =
+    findHostPolicy(state, host) === undefined
       ? `There is no host ${host}.`
       : `${host} must be a Proxmox node with SSH access, and be included in updates.hosts.`
-  return failure('unknown-host', `${why} These hosts can be tested: ${list(state.policy.updates?.hosts ?? [])}.`)
+  return failure(
+    'unknown-host',
+    `${reason} These hosts can be tested: ${formatList(state.policy.updates?.hosts ?? [])}.`,
+  )
 }
 
-function startProof(draft: Draft, order: Extract<UpdateOrder, { order: 'prove' }>): OrderResponse {
+function startOutletTest(draft: Draft, order: Extract<UpdateOrder, { order: 'prove' }>): OrderResponse {
   const { state, now } = draft
   const { by, host, observation } = order
-  const made = newProofRun(state, host, by, now)
-  if (!made.ok) return made
+  const result = createOutletTestRun(state, host, by, now)
+  if (!result.ok) return result
   if (elapsedMs(observation.at, now) >= MAX_OBSERVATION_AGE_MS)
     return failure('cluster-unknown', 'The cluster took too long to respond. Try again.')
-  const { plan, run } = planProof({ ...made, state, options: order, observation, now })
+  const { plan, run } = planOutletTest({ ...result, state, options: order, observation, now })
   if (run === undefined)
     return failure(plan.objections[0]?.code ?? 'refused', plan.objections.map(({ sentence }) => sentence).join(' '))
   const id = draft.newId('update')
   draft.put('updateRuns', id, { ...run, id })
-  const sentence = `The ${runNameOf(run)} of ${host} has started.`
+  const sentence = `The ${getRunDisplayName(run)} of ${host} has started.`
   draft.report('proof-started', `${by}: ${sentence}`, { host })
   return { ok: true, code: 'started', sentence }
 }
 
 function pauseUpdate(draft: Draft, run: UpdateRun, by: string): OrderResponse {
   if (run.paused !== undefined)
-    return { ok: true, code: 'paused', sentence: `The ${runNameOf(run)} is already paused.` }
-  const paused = { code: 'paused', sentence: `${by} has paused the ${runNameOf(run)}.`, at: draft.now, by }
+    return { ok: true, code: 'paused', sentence: `The ${getRunDisplayName(run)} is already paused.` }
+  const paused = { code: 'paused', sentence: `${by} has paused the ${getRunDisplayName(run)}.`, at: draft.now, by }
   draft.put('updateRuns', run.id, { ...run, turn: run.turn + 1, paused })
-  const sentence = `The ${runNameOf(run)} is paused. ${describeWhatFinishes(run)}`
+  const sentence = `The ${getRunDisplayName(run)} is paused. ${describeUninterruptibleWork(run)}`
   draft.report('update-paused', `${by}: ${sentence}`)
   return { ok: true, code: 'paused', sentence }
 }
 
 function resumeUpdate(draft: Draft, run: UpdateRun, { by, now = false }: { by: string; now?: boolean }): OrderResponse {
   if (run.paused === undefined && !now)
-    return { ok: true, code: 'resumed', sentence: `The ${runNameOf(run)} was not paused.` }
-  draft.put('updateRuns', run.id, { ...resumedRun(run, draft.now), ignoresWindows: run.ignoresWindows || now })
-  const sentence = `The ${runNameOf(run)} has resumed.`
+    return { ok: true, code: 'resumed', sentence: `The ${getRunDisplayName(run)} was not paused.` }
+  draft.put('updateRuns', run.id, { ...toResumedRun(run, draft.now), ignoresWindows: run.ignoresWindows || now })
+  const sentence = `The ${getRunDisplayName(run)} has resumed.`
   draft.report('update-resumed', `${by}: ${sentence}`)
   return { ok: true, code: 'resumed', sentence }
 }
 
-function describeWhatFinishes({ isProof }: UpdateRun): string {
+function describeUninterruptibleWork({ isProof }: UpdateRun): string {
   return `Any migration${isProof ? ' or power cycle' : ', upgrade or reboot'} already in progress will finish.`
 }
 
@@ -162,8 +171,8 @@ function abortUpdate(
   if (force || host?.startedAt === undefined) {
     return { ok: true, code: 'aborted', sentence: endRun(draft, { ...run, abortedBy: by }) }
   }
-  draft.put('updateRuns', run.id, { ...resumedRun(run, draft.now), abortedBy: by })
-  const sentence = `The ${runNameOf(run)} will stop once ${host.host} is back in service. ${describeWhatFinishes(run)}`
+  draft.put('updateRuns', run.id, { ...toResumedRun(run, draft.now), abortedBy: by })
+  const sentence = `The ${getRunDisplayName(run)} will stop once ${host.host} is back in service. ${describeUninterruptibleWork(run)}`
   draft.report('update-aborting', `${by}: ${sentence}`)
   return { ok: true, code: 'aborting', sentence }
 }
@@ -172,9 +181,9 @@ function abortUpdate(
  * Returns the resumed update. If the update had stopped because of a problem, its deadlines and attempt counters are
  * reset, and the hosts that it has not changed yet are checked again.
  */
-function resumedRun(run: UpdateRun, now: At): UpdateRun {
-  const going = { ...run, turn: run.turn + 1, paused: undefined, waiting: undefined }
-  if (!hasStopped(run)) return going
+function toResumedRun(run: UpdateRun, now: Instant): UpdateRun {
+  const resumed = { ...run, turn: run.turn + 1, paused: undefined, waiting: undefined }
+  if (!hasUpdateStopped(run)) return resumed
   const hosts = run.hosts.map((host): HostUpdate => {
     if (host.step === 'finished') return host
     if (host.startedAt === undefined) return { ...host, work: undefined }
@@ -190,5 +199,5 @@ function resumedRun(run: UpdateRun, now: At): UpdateRun {
       observedBootId: undefined,
     }
   })
-  return { ...going, hosts, lastAction: run.lastAction?.result === undefined ? run.lastAction : undefined }
+  return { ...resumed, hosts, lastAction: run.lastAction?.result === undefined ? run.lastAction : undefined }
 }

@@ -1,32 +1,37 @@
-import { list } from '../phrase.ts'
-import { runNameOf } from '../queries/proofs.ts'
+import { formatList } from '../format.ts'
+import { getRunDisplayName } from '../queries/proofs.ts'
 import type { UpdateClusterState, UpdateNode, UpdateObservation } from '../state/features/update-observation.ts'
 import { HOST_STEPS } from '../state/features/updates.ts'
-import type { UpdateRunEditor } from './run-edit.ts'
+import type { UpdateRunEditor } from './run-editor.ts'
 
 /** The tolerance for comparing uptimes, because nodes report each other's uptime with different delays. */
-const UPTIME_SLACK_S = 30
+const UPTIME_TOLERANCE_S = 30
 
 /**
  * Stops the run when another node leaves the cluster. The update may be the cause, so the run stays stopped if the node
  * returns. A node that fenced itself while the cluster had no quorum is detected by its uptime.
  */
-export function watchOtherNodes(edit: UpdateRunEditor, observation: UpdateObservation): void {
-  const { host, cluster, startedAt, step, uptimes } = edit.host
-  const site = observation.sites[cluster]
-  if (site === undefined || startedAt === undefined || (step === 'booting' && areOtherNodesOffline(site, host))) return
-  const others = site.nodes.filter((node) => node.host !== host)
+export function watchOtherNodes(editor: UpdateRunEditor, observation: UpdateObservation): void {
+  const { host, cluster, startedAt, step, uptimes } = editor.host
+  const clusterState = observation.clusterStates[cluster]
+  if (
+    clusterState === undefined ||
+    startedAt === undefined ||
+    (step === 'booting' && areOtherNodesOffline(clusterState, host))
+  )
+    return
+  const otherNodes = clusterState.nodes.filter((node) => node.host !== host)
   if (uptimes === undefined)
-    edit.setHost({ uptimes: Object.fromEntries(others.map(({ node, uptimeS }) => [node, uptimeS])) })
+    editor.setHost({ uptimes: Object.fromEntries(otherNodes.map(({ node, uptimeS }) => [node, uptimeS])) })
   const hasRebooted = ({ node, uptimeS }: UpdateNode) =>
-    uptimeS > 0 && uptimeS + UPTIME_SLACK_S < (uptimes?.[node] ?? 0)
+    uptimeS > 0 && uptimeS + UPTIME_TOLERANCE_S < (uptimes?.[node] ?? 0)
   // An aborted update must finish its cleanup even if another node is offline. That node raises a separate alert.
-  const isAborted = edit.run.abortedBy !== undefined
-  const gone = others.filter((node) => hasRebooted(node) || (!node.online && !isAborted))
-  if (gone.length === 0) return
-  const sentence = `${list(gone.map(({ node }) => node))} left the cluster during the ${runNameOf(edit.run)} of ${host}.`
-  if (HOST_STEPS.indexOf(step) < HOST_STEPS.indexOf('booting')) edit.stop('node-offline', sentence)
-  else edit.recordDeferredProblem('node-offline', sentence)
+  const isAborted = editor.run.abortedBy !== undefined
+  const lostNodes = otherNodes.filter((node) => hasRebooted(node) || (!node.online && !isAborted))
+  if (lostNodes.length === 0) return
+  const sentence = `${formatList(lostNodes.map(({ node }) => node))} left the cluster during the ${getRunDisplayName(editor.run)} of ${host}.`
+  if (HOST_STEPS.indexOf(step) < HOST_STEPS.indexOf('booting')) editor.stop('node-offline', sentence)
+  else editor.recordDeferredProblem('node-offline', sentence)
 }
 
 /**

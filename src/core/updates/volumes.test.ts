@@ -1,12 +1,12 @@
 import { expect, test } from 'vitest'
 import type { UpdateGuest, UpdateNode, UpdateStorage, Volume } from '../state/features/update-observation.ts'
-import { volumeRefusal } from './volumes.ts'
+import { findVolumeMigrationBlocker } from './volumes.ts'
 
 type Case = Partial<Volume> & { readonly on?: Partial<UpdateStorage>; readonly guest?: Partial<UpdateGuest> }
 
 function refusal({ on, guest, ...volume }: Case): string | undefined {
   const storages = [{ storage: 'a', shared: false, type: 'dir', content: 'images,rootdir', ...on }]
-  return volumeRefusal(
+  return findVolumeMigrationBlocker(
     { guest: 'qemu/100', replicatedTo: [], ...guest } as UpdateGuest,
     {
       id: 'a:100/vm-100-disk-0.qcow2',

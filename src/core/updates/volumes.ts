@@ -9,9 +9,9 @@ const SNAPSHOT_STORAGE_TYPES = ['zfspool', 'btrfs']
  * The rules are those of `prepare` and `scan_local_volumes` in PVE/QemuMigrate.pm, and of `prepare` and `phase1` in
  * PVE/LXC/Migrate.pm. Proxmox's own precheck reports none of them, and a container is already shut down when most are found.
  */
-export function volumeRefusal(guest: UpdateGuest, volume: Volume, source: UpdateNode): string | undefined {
+export function findVolumeMigrationBlocker(guest: UpdateGuest, volume: Volume, source: UpdateNode): string | undefined {
   const { id, storage } = volume
-  const found = source.storages.find((each) => each.storage === storage)
+  const found = source.storages.find((candidate) => candidate.storage === storage)
   if (found === undefined) return undefined
   const { type = '', content = '', shared } = found
   if (content !== '' && !content.split(',').includes(volume.content)) {
@@ -28,10 +28,12 @@ export function volumeRefusal(guest: UpdateGuest, volume: Volume, source: Update
   if (type !== '' && !COPYABLE_STORAGE_TYPES.includes(type))
     return `Proxmox cannot copy ${id} from a local storage of type ${type}`
   if (!volume.hasSnapshot) return undefined
-  const isSent = SNAPSHOT_STORAGE_TYPES.includes(type)
+  const canSendSnapshots = SNAPSHOT_STORAGE_TYPES.includes(type)
   if (kind === 'lxc') {
-    return isSent ? undefined : `its local disk ${id} has a snapshot, which Proxmox can move only on ZFS or Btrfs`
+    return canSendSnapshots
+      ? undefined
+      : `its local disk ${id} has a snapshot, which Proxmox can move only on ZFS or Btrfs`
   }
-  if (isSent && volume.replicates && guest.replicatedTo.length > 0) return undefined
+  if (canSendSnapshots && volume.replicates && guest.replicatedTo.length > 0) return undefined
   return `its local disk ${id} has a snapshot and is not replicated, so Proxmox cannot migrate it live`
 }

@@ -1,8 +1,8 @@
 import { expect, test } from 'vitest'
 import type { UpdateWindow } from '../state/features/updates.ts'
-import { dayOf, isRunDue, msUntilNextWindow, parseWindow } from './windows.ts'
+import { isRunDue, msUntilNextWindow, parseWeekday, parseWindow } from './windows.ts'
 
-const at = (day: string, hour: number, minute = 0) => (dayOf(day) * 24 + hour) * 60 + minute
+const at = (day: string, hour: number, minute = 0) => (parseWeekday(day) * 24 + hour) * 60 + minute
 const windows = (text: string) => [parseWindow(text) as UpdateWindow]
 
 test.each([

@@ -10,8 +10,8 @@ const WINDOW_PATTERN = /^([a-z, -]+) ([01]?\d|2[0-3]):([0-5]\d) ?- ?([01]?\d|2[0
  * Returns undefined if it is invalid.
  */
 export function parseWindow(text: string): UpdateWindow | undefined {
-  const [, named, ...times] = WINDOW_PATTERN.exec(text.trim().toLowerCase()) ?? []
-  const days = named?.split(',').map((part) => daysOf(part.trim()))
+  const [, dayList, ...times] = WINDOW_PATTERN.exec(text.trim().toLowerCase()) ?? []
+  const days = dayList?.split(',').map((part) => parseDayRange(part.trim()))
   if (days === undefined || days.some(({ length }) => length === 0)) return undefined
   const [fromHour = 0, fromMinute = 0, toHour = 0, toMinute = 0] = times.map(Number)
   const from = fromHour * 60 + fromMinute
@@ -21,25 +21,27 @@ export function parseWindow(text: string): UpdateWindow | undefined {
   return { text, opens, minutes: to > from ? to - from : to + DAY_MINUTES - from }
 }
 
-function daysOf(range: string): number[] {
+function parseDayRange(range: string): number[] {
   if (range === 'daily') return [...DAYS.keys()]
-  const ends = range.split('-').map(dayOf)
-  const [first = -1, last = first] = ends
-  if (ends.length > 2 || ends.includes(-1)) return []
+  const bounds = range.split('-').map(parseWeekday)
+  const [first = -1, last = first] = bounds
+  if (bounds.length > 2 || bounds.includes(-1)) return []
   return Array.from({ length: ((last - first + 7) % 7) + 1 }, (_, offset) => (first + offset) % 7)
 }
 
 /** Returns the index of a weekday, with 0 for `monday` or `mon`, or -1 if the name is not a day. */
-export function dayOf(name: string): number {
+export function parseWeekday(name: string): number {
   return DAYS.findIndex((day) => name === day || name === day.slice(0, 3))
 }
 
 /** Returns for how many minutes a window has been open, or undefined if all are closed. */
-function openForMinutes(windows: readonly UpdateWindow[], minuteOfWeek: number): number | undefined {
-  const open = windows.flatMap(({ opens, minutes }) =>
-    opens.map((at) => minutesBetween(at, minuteOfWeek)).filter((since) => since < minutes),
+function minutesSinceWindowOpened(windows: readonly UpdateWindow[], minuteOfWeek: number): number | undefined {
+  const openDurations = windows.flatMap(({ opens, minutes }) =>
+    opens
+      .map((startMinute) => minutesBetween(startMinute, minuteOfWeek))
+      .filter((elapsedMinutes) => elapsedMinutes < minutes),
   )
-  return open.length === 0 ? undefined : Math.max(...open)
+  return openDurations.length === 0 ? undefined : Math.max(...openDurations)
 }
 
 /**
@@ -47,8 +49,11 @@ function openForMinutes(windows: readonly UpdateWindow[], minuteOfWeek: number):
  * change.
  */
 export function msUntilNextWindow(windows: readonly UpdateWindow[], minuteOfWeek: number): number {
-  if (windows.length === 0 || openForMinutes(windows, minuteOfWeek) !== undefined) return 0
-  return Math.min(...windows.flatMap(({ opens }) => opens.map((at) => minutesBetween(minuteOfWeek, at)))) * 60_000
+  if (windows.length === 0 || minutesSinceWindowOpened(windows, minuteOfWeek) !== undefined) return 0
+  return (
+    Math.min(...windows.flatMap(({ opens }) => opens.map((startMinute) => minutesBetween(minuteOfWeek, startMinute)))) *
+    60_000
+  )
 }
 
 /**
@@ -56,7 +61,7 @@ export function msUntilNextWindow(windows: readonly UpdateWindow[], minuteOfWeek
  * clocks go back.
  */
 export function isRunDue(windows: readonly UpdateWindow[], minuteOfWeek: number, sinceLastRunMs: number): boolean {
-  const openMinutes = openForMinutes(windows, minuteOfWeek)
+  const openMinutes = minutesSinceWindowOpened(windows, minuteOfWeek)
   return openMinutes !== undefined && sinceLastRunMs > (openMinutes + 61) * 60_000
 }
 

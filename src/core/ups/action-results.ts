@@ -5,8 +5,8 @@ import { guestKey, recordGuestBlocked } from './guests/progress.ts'
 import { recordGuestStopped } from './guests/stop.ts'
 import { recordCephFlagsChanged } from './ha/ceph-flags.ts'
 import { recordHaArmed, recordHaReleased, recordServicesIgnored } from './ha/release.ts'
-import { wokenAt } from './hosts/switching-on.ts'
-import type { OutageEditor } from './outage-edit.ts'
+import { wakePacketSentAt } from './hosts/start-pacing.ts'
+import type { OutageEditor } from './outage-editor.ts'
 
 const MIN_RETRY_MS = 5_000
 const MAX_RETRY_MS = 60_000
@@ -17,21 +17,21 @@ const ACCEPTED_RETRY_MS = 60_000
  * Routes the result of an action to the host, cluster or guest that sent it. The result of a superseded action is
  * ignored.
  */
-export function handleActionResult(edit: OutageEditor, action: string, result: ActionResult): void {
-  for (const host of edit.hosts()) {
-    if (host.attempt.actionId === action) return handleHostResult(edit, host, result)
+export function handleActionResult(editor: OutageEditor, action: string, result: ActionResult): void {
+  for (const host of editor.hosts()) {
+    if (host.attempt.actionId === action) return handleHostResult(editor, host, result)
   }
-  for (const cluster of Object.values(edit.outage.clusters)) {
-    if (cluster.haAttempt.actionId === action) return handleHaResult(edit, cluster, result)
-    if (cluster.cephAttempt.actionId === action) return handleCephResult(edit, cluster, result)
+  for (const cluster of Object.values(editor.outage.clusters)) {
+    if (cluster.haAttempt.actionId === action) return handleHaResult(editor, cluster, result)
+    if (cluster.cephAttempt.actionId === action) return handleCephResult(editor, cluster, result)
     if (cluster.replicationAttempt.actionId === action) {
-      return edit.setCluster(cluster.cluster, {
-        replicationAttempt: endAttempt(edit.draft, cluster.replicationAttempt, result, backoff),
+      return editor.setCluster(cluster.cluster, {
+        replicationAttempt: endAttempt(editor.draft, cluster.replicationAttempt, result, backoff),
       })
     }
   }
-  for (const guest of Object.values(edit.outage.guests)) {
-    if (guest.attempt.actionId === action) return handleGuestResult(edit, guest, result)
+  for (const guest of Object.values(editor.outage.guests)) {
+    if (guest.attempt.actionId === action) return handleGuestResult(editor, guest, result)
   }
 }
 
@@ -45,41 +45,42 @@ const backoff: Backoff = (outcome, attempts) => {
   return outcome === 'unclear' ? Math.max(waitMs, 2 * MIN_RETRY_MS) : waitMs
 }
 
-function handleHostResult(edit: OutageEditor, host: HostProgress, result: ActionResult): void {
+function handleHostResult(editor: OutageEditor, host: HostProgress, result: ActionResult): void {
   const mayBoot = host.step === 'starting' && result.outcome !== 'failed'
-  edit.setHost(host.host, {
-    attempt: endAttempt(edit.draft, host.attempt, result, backoff),
-    ...(mayBoot ? { switchedOnAt: wokenAt(host, edit.now) } : {}),
+  editor.setHost(host.host, {
+    attempt: endAttempt(editor.draft, host.attempt, result, backoff),
+    ...(mayBoot ? { switchedOnAt: wakePacketSentAt(host, editor.now) } : {}),
   })
 }
 
 function handleHaResult(
-  edit: OutageEditor,
+  editor: OutageEditor,
   { cluster, ha, haAttempt, haMethod }: ClusterProgress,
   result: ActionResult,
 ): void {
   if (result.outcome !== 'done')
-    return edit.setCluster(cluster, { haAttempt: endAttempt(edit.draft, haAttempt, result, backoff) })
-  if (ha === 'quieting') haMethod === 'ignore' ? recordServicesIgnored(edit, cluster) : recordHaReleased(edit, cluster)
-  else if (ha === 'arming') recordHaArmed(edit, cluster)
+    return editor.setCluster(cluster, { haAttempt: endAttempt(editor.draft, haAttempt, result, backoff) })
+  if (ha === 'quieting')
+    haMethod === 'ignore' ? recordServicesIgnored(editor, cluster) : recordHaReleased(editor, cluster)
+  else if (ha === 'arming') recordHaArmed(editor, cluster)
 }
 
-function handleCephResult(edit: OutageEditor, { cluster, cephAttempt }: ClusterProgress, result: ActionResult): void {
+function handleCephResult(editor: OutageEditor, { cluster, cephAttempt }: ClusterProgress, result: ActionResult): void {
   if (result.outcome !== 'done')
-    return edit.setCluster(cluster, { cephAttempt: endAttempt(edit.draft, cephAttempt, result, backoff) })
-  recordCephFlagsChanged(edit, cluster)
+    return editor.setCluster(cluster, { cephAttempt: endAttempt(editor.draft, cephAttempt, result, backoff) })
+  recordCephFlagsChanged(editor, cluster)
 }
 
-function handleGuestResult(edit: OutageEditor, guest: GuestProgress, result: ActionResult): void {
-  const ask = endAttempt(edit.draft, guest.attempt, result, backoff)
+function handleGuestResult(editor: OutageEditor, guest: GuestProgress, result: ActionResult): void {
+  const attempt = endAttempt(editor.draft, guest.attempt, result, backoff)
   const key = guestKey(guest)
   if (result.outcome !== 'done') {
-    edit.setGuest(key, { ...guest, attempt: ask })
+    editor.setGuest(key, { ...guest, attempt })
     // After an unclear outcome the action may still take effect, so the plan keeps waiting for the guest.
-    if (result.outcome === 'failed') recordGuestBlocked(edit, key, result.sentence)
+    if (result.outcome === 'failed') recordGuestBlocked(editor, key, result.sentence)
     return
   }
-  if (guest.step === 'stopping') return recordGuestStopped(edit, guest)
+  if (guest.step === 'stopping') return recordGuestStopped(editor, guest)
   // The guest counts as started only once it is seen running, because HA accepts the command and starts it later.
-  edit.setGuest(key, { ...guest, attempt: ask })
+  editor.setGuest(key, { ...guest, attempt })
 }

@@ -1,11 +1,11 @@
-import { durationText, guestTitle, list } from '../phrase.ts'
+import { formatDurationText, formatList, guestTitle } from '../format.ts'
 import type { PowerOutage } from '../state/features/ups.ts'
 import type { State } from '../state/types.ts'
 import { elapsedMs } from '../time.ts'
 import { cephFlagsToClear } from './ha/ceph-flags.ts'
 import { mustRearmHa } from './ha/release.ts'
 import { endLeases } from './hosts/leases.ts'
-import type { OutageEditor } from './outage-edit.ts'
+import type { OutageEditor } from './outage-editor.ts'
 
 const MAX_KEPT_OUTAGES = 50
 const WATT_MS_PER_WH = 3_600_000
@@ -47,34 +47,36 @@ export function listNotRestored({ hosts, guests, clusters }: PowerOutage): reado
 }
 
 /** Returns the energy drawn from the batteries in watt-hours, or undefined if no UPS reported its power. */
-export function energyWh({ units }: PowerOutage): number | undefined {
-  const sum = Object.values(units).reduce((all, { wattMs }) => all + wattMs, 0)
+export function batteryEnergyWh({ units }: PowerOutage): number | undefined {
+  const sum = Object.values(units).reduce((total, { wattMs }) => total + wattMs, 0)
   return sum === 0 ? undefined : sum / WATT_MS_PER_WH
 }
 
 /** Summarizes a power failure: its duration, the energy used, when each host went down, and what did not come back. */
 export function summarizeOutage(outage: PowerOutage): string {
   const { startedAt, endedAt, mainsBackAt, units, hosts } = outage
-  const onBattery = Object.values(units).map(({ unit, onBatteryMs, earlierMs = 0, lowestChargePercent }) => {
-    const lowest = lowestChargePercent === undefined ? '' : `, down to ${Math.round(lowestChargePercent)} %`
-    return `${unit} was on battery for ${durationText(onBatteryMs + earlierMs)}${lowest}`
+  const upsSummaries = Object.values(units).map(({ unit, onBatteryMs, earlierMs = 0, lowestChargePercent }) => {
+    const lowestChargeText = lowestChargePercent === undefined ? '' : `, down to ${Math.round(lowestChargePercent)} %`
+    return `${unit} was on battery for ${formatDurationText(onBatteryMs + earlierMs)}${lowestChargeText}`
   })
-  const down = Object.values(hosts).filter(({ shutdownAt }) => shutdownAt !== undefined)
-  const went = down.map(({ host, shutdownAt, onAt }) => {
-    const after = shutdownAt === undefined ? '' : ` after ${durationText(elapsedMs(startedAt, shutdownAt))}`
-    const back =
+  const shutDownHosts = Object.values(hosts).filter(({ shutdownAt }) => shutdownAt !== undefined)
+  const hostSummaries = shutDownHosts.map(({ host, shutdownAt, onAt }) => {
+    const delayText = shutdownAt === undefined ? '' : ` after ${formatDurationText(elapsedMs(startedAt, shutdownAt))}`
+    const recoveryText =
       onAt === undefined || mainsBackAt === undefined
         ? ''
-        : ` and was back ${durationText(elapsedMs(mainsBackAt, onAt))} after mains returned`
-    return `${host} went down${after}${back}`
+        : ` and was back ${formatDurationText(elapsedMs(mainsBackAt, onAt))} after mains returned`
+    return `${host} went down${delayText}${recoveryText}`
   })
   const missing = listNotRestored(outage)
-  const wh = energyWh(outage)
+  const wh = batteryEnergyWh(outage)
   return [
-    `The power failure is over${endedAt === undefined ? '' : ` after ${durationText(elapsedMs(startedAt, endedAt))}`}.`,
-    ...(onBattery.length === 0 ? [] : [`UPS ${list(onBattery)}.`]),
+    `The power failure is over${endedAt === undefined ? '' : ` after ${formatDurationText(elapsedMs(startedAt, endedAt))}`}.`,
+    ...(upsSummaries.length === 0 ? [] : [`UPS ${formatList(upsSummaries)}.`]),
     ...(wh === undefined ? [] : [`Battery energy used: ${wh < 10 ? wh.toFixed(1) : Math.round(wh)} Wh.`]),
-    went.length === 0 ? 'No node was shut down.' : `${went.join('; ')}.`,
-    missing.length === 0 ? 'Everything that was running before is running again.' : `Not restored: ${list(missing)}.`,
+    hostSummaries.length === 0 ? 'No node was shut down.' : `${hostSummaries.join('; ')}.`,
+    missing.length === 0
+      ? 'Everything that was running before is running again.'
+      : `Not restored: ${formatList(missing)}.`,
   ].join(' ')
 }

@@ -1,7 +1,7 @@
-import type { Attempt } from '../state/features/cluster-actions.ts'
+import type { ActionAttempt } from '../state/features/cluster-actions.ts'
 import type { HostProgress, UpsOutageUsage } from '../state/features/ups.ts'
-import type { At } from '../time.ts'
-import type { OutageEditor } from './outage-edit.ts'
+import type { Instant } from '../time.ts'
+import type { OutageEditor } from './outage-editor.ts'
 
 /**
  * Resumes a power failure after a restart. Actions that were in flight are resent, because their results are lost.
@@ -22,11 +22,11 @@ export function resumeOutageAfterRestart(edit: OutageEditor): void {
     })
   }
   for (const [key, guest] of Object.entries(edit.outage.guests)) {
-    const asked = guest.stopAskedAt === undefined ? {} : { stopAskedAt: clampToNow(guest.stopAskedAt, now) }
-    edit.setGuest(key, { ...guest, ...asked, attempt: resetForRetry(guest.attempt) })
+    const stopTimePatch = guest.stopAskedAt === undefined ? {} : { stopAskedAt: clampToNow(guest.stopAskedAt, now) }
+    edit.setGuest(key, { ...guest, ...stopTimePatch, attempt: resetForRetry(guest.attempt) })
   }
   if (isReboot) latchOldForcedShutdowns(edit)
-  edit.draft.wakeIn(0)
+  edit.draft.scheduleWakeIn(0)
 }
 
 /** Reports whether part of the record was written in another boot. */
@@ -51,7 +51,7 @@ function outageWithClampedTimes(edit: OutageEditor): Partial<OutageEditor['outag
 
 function hostProgressAfterRestart(edit: OutageEditor, host: HostProgress): Partial<HostProgress> {
   const { now, state } = edit
-  const part: Partial<HostProgress> = {
+  const patch: Partial<HostProgress> = {
     since: clampToNow(host.since, now),
     attempt: resetForRetry(host.attempt),
     lookedAt: undefined,
@@ -62,12 +62,13 @@ function hostProgressAfterRestart(edit: OutageEditor, host: HostProgress): Parti
     ...(mayHaveSwitchedOn(host) ? { switchedOnAt: now } : {}),
     ...(host.startBegunAt === undefined ? {} : { startBegunAt: clampToNow(host.startBegunAt, now) }),
   }
-  const isOurs = state.policy.hosts.find(({ name }) => name === host.host)?.runsHere === true
-  const wasOn = host.since.bootId === now.bootId
-  const isGoing = host.step === 'preparing' || host.step === 'stopping-guests' || host.step === 'shutting-down'
+  const isWatchdogHost = state.policy.hosts.find(({ name }) => name === host.host)?.runsHere === true
+  const isSameBoot = host.since.bootId === now.bootId
+  const isShuttingDown = host.step === 'preparing' || host.step === 'stopping-guests' || host.step === 'shutting-down'
   // The watchdog is running in a new boot, so its own host must have completed the shutdown.
-  if (isOurs && !wasOn && isGoing) return { ...part, step: 'off', offAt: clampToNow(host.since, now) }
-  return part
+  if (isWatchdogHost && !isSameBoot && isShuttingDown)
+    return { ...patch, step: 'off', offAt: clampToNow(host.since, now) }
+  return patch
 }
 
 /**
@@ -78,8 +79,8 @@ function mayHaveSwitchedOn({ step, attempt, switchedOnAt }: HostProgress): boole
   return step === 'starting' && attempt.attempts > 0 && (attempt.actionId !== undefined || switchedOnAt === undefined)
 }
 
-function resetForRetry(ask: Attempt): Attempt {
-  const { attempts, askedAt, taken, lastError } = ask
+function resetForRetry(attempt: ActionAttempt): ActionAttempt {
+  const { attempts, askedAt, taken, lastError } = attempt
   return {
     attempts,
     askedAt,
@@ -92,7 +93,7 @@ function resetForRetry(ask: Attempt): Attempt {
  * Limits a time from an earlier boot to the current time, because such a time appears to be in the future if the clock
  * was set back.
  */
-function clampToNow(at: At, now: At): At {
+function clampToNow(at: Instant, now: Instant): Instant {
   return at.bootId !== now.bootId && at.wallMs > now.wallMs ? now : at
 }
 

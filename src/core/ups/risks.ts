@@ -1,11 +1,11 @@
-import { asClause, durationText, list } from '../phrase.ts'
+import { asClause, formatDurationText, formatList } from '../format.ts'
 import { runsWatchdog } from '../queries/plan-progress.ts'
-import type { PowerPlanCluster } from '../state/features/ups-site.ts'
+import type { PowerPlanCluster } from '../state/features/ups-observation.ts'
 import type { HostPolicy } from '../state/policy.ts'
 import type { State } from '../state/types.ts'
 import type { UpsHostPolicy, UpsPolicy } from '../state/ups-policy.ts'
-import { votesWithout } from './ha/quorum.ts'
-import { batteryBudgetOf } from './timing/budget.ts'
+import { countRemainingVotes } from './ha/quorum.ts'
+import { computeBatteryBudget } from './timing/budget.ts'
 
 /** A part of the power failure plan that would not work as intended, detected in advance. */
 export type PlanRisk = {
@@ -36,12 +36,12 @@ export type RestartMethod =
   | { readonly by: 'nothing'; readonly sentence: string; readonly remedy: string }
 
 /** Returns the current risks of all clusters, hosts and UPSes. */
-export function planRisks(state: State, policy: UpsPolicy): readonly PlanRisk[] {
+export function listPlanRisks(state: State, policy: UpsPolicy): readonly PlanRisk[] {
   const sites = Object.values(state.powerSites)
-  const comebacks = restartMethodsOf(policy, state.policy.hosts, sites)
+  const restartMethods = computeRestartMethods(policy, state.policy.hosts, sites)
   return [
     ...sites.flatMap((site) => [...haRisks(site, policy), ...accessRisks(site)]),
-    ...policy.hosts.flatMap((fed) => hostRisks(state, policy, fed, comebacks.get(fed.host))),
+    ...policy.hosts.flatMap((hostPlan) => hostRisks(state, policy, hostPlan, restartMethods.get(hostPlan.host))),
     ...policy.units.flatMap(({ name }) => budgetRisk(state, policy, name) ?? []),
   ]
 }
@@ -53,14 +53,17 @@ export function planRisks(state: State, policy: UpsPolicy): readonly PlanRisk[] 
 function haRisks(site: PowerPlanCluster, policy: UpsPolicy): readonly PlanRisk[] {
   const { ha, cluster } = site
   if (ha.quiet || ha.way !== 'none') return []
-  const gone: string[] = []
+  const stoppedNodes: string[] = []
   for (const { name, hosts } of policy.stages) {
-    const own = site.nodes.filter(({ host }) => host !== undefined && hosts.includes(host)).map(({ node }) => node)
-    gone.push(...own)
-    const left = site.nodes.filter(({ node }) => !gone.includes(node))
-    const votes = votesWithout(site, gone)
-    if (own.length === 0 || left.length === 0 || votes === undefined || votes.left >= votes.needed) continue
-    const sentence = `Cluster ${cluster} would lose quorum without ${list(own)} in stage ${name} (${votes.left} of ${votes.needed} required votes), and HA cannot be disarmed: ${asClause(ha.why ?? 'no method is available')}. That stage will be delayed until the last one, so all nodes will shut down together.`
+    const stageNodes = site.nodes
+      .filter(({ host }) => host !== undefined && hosts.includes(host))
+      .map(({ node }) => node)
+    stoppedNodes.push(...stageNodes)
+    const remainingNodes = site.nodes.filter(({ node }) => !stoppedNodes.includes(node))
+    const votes = countRemainingVotes(site, stoppedNodes)
+    if (stageNodes.length === 0 || remainingNodes.length === 0 || votes === undefined || votes.left >= votes.needed)
+      continue
+    const sentence = `Cluster ${cluster} would lose quorum without ${formatList(stageNodes)} in stage ${name} (${votes.left} of ${votes.needed} required votes), and HA cannot be disarmed: ${asClause(ha.why ?? 'no method is available')}. That stage will be delayed until the last one, so all nodes will shut down together.`
     return [{ code: 'ha-stays-armed', subject: cluster, sentence, grave: true }]
   }
   return []
@@ -75,15 +78,15 @@ const MISSING_PRIVILEGE_EFFECTS = {
 
 function accessRisks({ cluster, lacks = [] }: PowerPlanCluster): readonly PlanRisk[] {
   if (lacks.length === 0) return []
-  const sentence = `${cluster}: ${list(lacks.map((each) => `${MISSING_PRIVILEGE_EFFECTS[each.for]} (${each.sentence})`))}. Run proxmox-watchdog proxmox role to print the commands that grant access.`
-  return [{ code: 'no-access', subject: cluster, sentence, grave: lacks.some((each) => each.for !== 'ceph') }]
+  const sentence = `${cluster}: ${formatList(lacks.map((privilege) => `${MISSING_PRIVILEGE_EFFECTS[privilege.for]} (${privilege.sentence})`))}. Run proxmox-watchdog proxmox role to print the commands that grant access.`
+  return [{ code: 'no-access', subject: cluster, sentence, grave: lacks.some((privilege) => privilege.for !== 'ceph') }]
 }
 
 function hostRisks(
   state: State,
   policy: UpsPolicy,
   { host, shutdownBy }: UpsHostPolicy,
-  comeback: RestartMethod | undefined,
+  restartMethod: RestartMethod | undefined,
 ): readonly PlanRisk[] {
   const isStaged = policy.stages.some(({ hosts }) => hosts.includes(host))
   if (!isStaged) return []
@@ -95,17 +98,22 @@ function hostRisks(
   if (runsWatchdog(state, { host })) {
     const sentence = `${host} runs the watchdog, so it will shut down last. Only its firmware can start it again, and only after a power cut. Configure the primary upsmon to turn off the UPS after the shutdown (POWERDOWNFLAG), and set the firmware to boot when power returns.`
     risks.push({ code: 'carries-us', subject: host, sentence, grave: false })
-  } else if (comeback?.by === 'nothing') {
-    risks.push({ code: 'no-way-up', subject: host, sentence: `${comeback.sentence} ${comeback.remedy}`, grave: true })
+  } else if (restartMethod?.by === 'nothing') {
+    risks.push({
+      code: 'no-way-up',
+      subject: host,
+      sentence: `${restartMethod.sentence} ${restartMethod.remedy}`,
+      grave: true,
+    })
   }
   return risks
 }
 
 /** Returns a risk if the runtime that the UPS reports is too short for the shutdown. */
 export function budgetRisk(state: State, policy: UpsPolicy, unit: string): PlanRisk | undefined {
-  const { needMs = 0, runtimeMs = 0, marginMs } = batteryBudgetOf(state, policy, unit) ?? {}
+  const { requiredMs = 0, runtimeMs = 0, marginMs } = computeBatteryBudget(state, policy, unit) ?? {}
   if (marginMs === undefined || marginMs >= 0) return undefined
-  const sentence = `UPS ${unit} has ${durationText(runtimeMs)} of runtime, but shutting down its hosts takes ${durationText(needMs)} plus a margin of ${durationText(policy.marginMs)}. The shutdown will start as soon as mains fails, and may not finish.`
+  const sentence = `UPS ${unit} has ${formatDurationText(runtimeMs)} of runtime, but shutting down its hosts takes ${formatDurationText(requiredMs)} plus a margin of ${formatDurationText(policy.marginMs)}. The shutdown will start as soon as mains fails, and may not finish.`
   return { code: 'too-short', subject: unit, sentence, grave: true }
 }
 
@@ -117,35 +125,38 @@ const NO_START_METHOD_REMEDY = 'Set the host’s `mac` in `ups.hosts`, or assign
  * PVE/API2/Nodes.pm in pve-manager 9.2). Proxmox therefore cannot wake the first host, whereas the watchdog can send a
  * packet itself.
  */
-export function restartMethodsOf(
+export function computeRestartMethods(
   policy: UpsPolicy,
   hosts: readonly HostPolicy[],
   sites: readonly WakeOnLanCluster[],
 ): ReadonlyMap<string, RestartMethod> {
   const found = new Map<string, RestartMethod>()
-  const stageOf = (host: string) => policy.stages.findIndex((stage) => stage.hosts.includes(host))
+  const findStageIndex = (host: string) => policy.stages.findIndex((stage) => stage.hosts.includes(host))
   const runsHere = (host: string) => hosts.find(({ name }) => name === host)?.runsHere === true
-  const living = new Set<string>()
+  const runningHosts = new Set<string>()
   for (const { nodes } of sites) {
     for (const { node, host, online } of nodes) {
-      const stays = host === undefined || stageOf(host) < 0 || runsHere(host)
-      if (stays && online !== false) living.add(host ?? `node ${node}`)
+      const staysUp = host === undefined || findStageIndex(host) < 0 || runsHere(host)
+      if (staysUp && online !== false) runningHosts.add(host ?? `node ${node}`)
     }
   }
   for (let stage = policy.stages.length - 1; stage >= 0; stage -= 1) {
-    const own = policy.hosts.filter(({ host }) => stageOf(host) === stage)
-    const alone = own.map((fed) => ({ fed, by: independentStartMethod(fed, hosts, runsHere(fed.host)) }))
-    for (const { fed, by } of alone) {
+    const stageHosts = policy.hosts.filter(({ host }) => findStageIndex(host) === stage)
+    const independentMethods = stageHosts.map((hostPlan) => ({
+      fed: hostPlan,
+      by: independentStartMethod(hostPlan, hosts, runsHere(hostPlan.host)),
+    }))
+    for (const { fed: hostPlan, by } of independentMethods) {
       if (by === undefined) continue
-      found.set(fed.host, { by })
-      living.add(fed.host)
+      found.set(hostPlan.host, { by })
+      runningHosts.add(hostPlan.host)
     }
-    const woken = alone
+    const peerWakeMethods = independentMethods
       .filter(({ by }) => by === undefined)
-      .map(({ fed }) => [fed.host, wakeByPeerMethod(fed, sites, living)] as const)
-    for (const [host, comeback] of woken) {
-      found.set(host, comeback)
-      if (comeback.by === 'node') living.add(host)
+      .map(({ fed: hostPlan }) => [hostPlan.host, wakeByPeerMethod(hostPlan, sites, runningHosts)] as const)
+    for (const [host, restartMethod] of peerWakeMethods) {
+      found.set(host, restartMethod)
+      if (restartMethod.by === 'node') runningHosts.add(host)
     }
   }
   return found
@@ -154,9 +165,9 @@ export function restartMethodsOf(
 function independentStartMethod(
   { host, startBy, mac }: UpsHostPolicy,
   hosts: readonly HostPolicy[],
-  isOurs: boolean,
+  isWatchdogHost: boolean,
 ): 'itself' | 'packet' | 'outlet' | undefined {
-  if (isOurs) return 'itself'
+  if (isWatchdogHost) return 'itself'
   if (startBy.includes('wake') && mac !== undefined) return 'packet'
   const hasOutlet = (hosts.find(({ name }) => name === host)?.levels.length ?? 0) > 0
   return startBy.includes('outlet') && hasOutlet ? 'outlet' : undefined
@@ -165,27 +176,29 @@ function independentStartMethod(
 function wakeByPeerMethod(
   { host, startBy }: UpsHostPolicy,
   sites: readonly WakeOnLanCluster[],
-  living: ReadonlySet<string>,
+  runningHosts: ReadonlySet<string>,
 ): RestartMethod {
-  const nothing = (sentence: string): RestartMethod => ({ by: 'nothing', sentence, remedy: NO_START_METHOD_REMEDY })
+  const noMethod = (sentence: string): RestartMethod => ({ by: 'nothing', sentence, remedy: NO_START_METHOD_REMEDY })
   if (!startBy.includes('wake')) {
-    return nothing(
+    return noMethod(
       `${host} can only be started by its firmware, and only if it loses power. It will stay off if mains returns before the battery is empty.`,
     )
   }
   const site = sites.find(({ nodes }) => nodes.some((node) => node.host === host))
-  const own = site?.nodes.find((node) => node.host === host)
-  if (site === undefined || own === undefined) {
-    return nothing(`${host} cannot be started by Wake-on-LAN: it is not a node of any known Proxmox cluster.`)
+  const hostNode = site?.nodes.find((node) => node.host === host)
+  if (site === undefined || hostNode === undefined) {
+    return noMethod(`${host} cannot be started by Wake-on-LAN: it is not a node of any known Proxmox cluster.`)
   }
-  if (own.wakeable === false) {
-    return nothing(
-      `${host} cannot be started by Wake-on-LAN: Proxmox does not know its MAC address (\`pvenode config set --wakeonlan ADDRESS\` on ${own.node} sets it).`,
+  if (hostNode.wakeable === false) {
+    return noMethod(
+      `${host} cannot be started by Wake-on-LAN: Proxmox does not know its MAC address (\`pvenode config set --wakeonlan ADDRESS\` on ${hostNode.node} sets it).`,
     )
   }
-  const isAnyLiving = site.nodes.some((node) => node !== own && living.has(node.host ?? `node ${node.node}`))
-  if (isAnyLiving) return { by: 'node' }
-  return nothing(
+  const hasRunningPeer = site.nodes.some(
+    (node) => node !== hostNode && runningHosts.has(node.host ?? `node ${node.node}`),
+  )
+  if (hasRunningPeer) return { by: 'node' }
+  return noMethod(
     `${host} cannot be started by Wake-on-LAN: no other node of its cluster would be running to send the packet.`,
   )
 }

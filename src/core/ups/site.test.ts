@@ -1,25 +1,32 @@
 import { expect, it } from 'vitest'
 import { buildClusterModel } from '../cluster/model.ts'
-import { buildClusterViews, job, lrm, NOW, NOW_S, type TestClusterSpec } from '../cluster/testing/lab.ts'
-import { powerPlanClusterOf } from './site.ts'
+import {
+  buildClusterViews,
+  buildReplicationJob,
+  lrm,
+  NOW,
+  NOW_S,
+  type TestClusterSpec,
+} from '../cluster/testing/lab.ts'
+import { toPowerPlanCluster } from './site.ts'
 
 const late = { lastSyncS: NOW_S - 90_000 }
 
 it('the report of a power failure does not wait for replication jobs that cannot run', () => {
   const replication = [
-    job('100-0', 'pve1', late),
-    job('101-0', 'pve1', { ...late, idle: 'disabled' }),
-    job('102-0', 'pve1', { ...late, idle: 'being removed' }),
-    job('103-0', 'pve1', { ...late, target: 'pve3' }),
+    buildReplicationJob('100-0', 'pve1', late),
+    buildReplicationJob('101-0', 'pve1', { ...late, idle: 'disabled' }),
+    buildReplicationJob('102-0', 'pve1', { ...late, idle: 'being removed' }),
+    buildReplicationJob('103-0', 'pve1', { ...late, target: 'pve3' }),
   ]
   const model = buildClusterModel(buildClusterViews({ replication, ha: { nodeStates: { pve3: 'maintenance' } } }), NOW)
-  expect(powerPlanClusterOf(model, (node) => node).replication).toEqual([
+  expect(toPowerPlanCluster(model, (node) => node).replication).toEqual([
     { job: '100-0', node: 'pve1', lastSyncMs: (NOW_S - 90_000) * 1_000, failing: false },
   ])
 })
 
 const haOf = (ha: NonNullable<TestClusterSpec['ha']>) =>
-  powerPlanClusterOf(buildClusterModel(buildClusterViews({ ha }), NOW), (node) => node).ha
+  toPowerPlanCluster(buildClusterModel(buildClusterViews({ ha }), NOW), (node) => node).ha
 const holds = (node: string) => ({ ...lrm(node, 'active'), watchdog: 'active' as const })
 
 it('HA counts as released once no LRM holds a watchdog, whatever it manages', () => {
@@ -37,7 +44,7 @@ it('a frozen HA keeps control of its guests until each of them is ignored', () =
     const services = [{ sid: 'vm:100', node: 'pve1', state, requestState: state === 'ignored' ? state : 'started' }]
     const model = buildClusterModel(buildClusterViews({ ha: { armed: 'disarmed', services } }), NOW)
     const ha = model.ha && { ...model.ha, value: { ...model.ha.value, resourceMode: 'freeze' } }
-    return powerPlanClusterOf({ ...model, ha }, (node) => node).ha
+    return toPowerPlanCluster({ ...model, ha }, (node) => node).ha
   }
   expect(frozen('freeze')).toMatchObject({
     quiet: false,
@@ -57,7 +64,7 @@ it('an LRM holds no watchdog if its status is stale on an online node, or if its
 it('Ceph’s flags are read from its health checks, regardless of who set them', () => {
   const ceph = (...checks: string[]) => {
     const view = { ceph: { at: NOW, value: { health: 'HEALTH_WARN' as const, checks } } }
-    return powerPlanClusterOf(buildClusterModel(buildClusterViews({ view }), NOW), (node) => node)
+    return toPowerPlanCluster(buildClusterModel(buildClusterViews({ view }), NOW), (node) => node)
   }
   expect(ceph('OSDMAP_FLAGS: noout,pauserd,pausewr flag(s) set').cephFlags).toEqual(['noout', 'pauserd', 'pausewr'])
   expect(ceph('OSD_DOWN: 1 osds down').cephFlags).toEqual([])

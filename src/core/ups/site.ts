@@ -1,38 +1,43 @@
 import { oldestMajorVersion } from '../audit/access/features.ts'
-import { missingPrivilegesFor, type Permissions } from '../audit/access/missing.ts'
-import { isManagedByHa, whyNotReplicated } from '../cluster/guest-duty.ts'
-import { haTransition } from '../cluster/ha-transition.ts'
+import { findMissingPrivileges, type Permissions } from '../audit/access/privileges.ts'
+import { explainIdleReplication, isManagedByHa } from '../cluster/guest-state.ts'
+import { detectHaTransition } from '../cluster/ha-transition.ts'
 import type { ClusterModel, GuestModel } from '../cluster/model-types.ts'
-import type { Ceph } from '../cluster/types.ts'
-import { nodesHoldingWatchdog } from '../node-watchdog/holding.ts'
-import type { PowerPlanCluster, PowerPlanGuest, PowerPlanHaState, PowerPlanNode } from '../state/features/ups-site.ts'
+import type { CephStatus } from '../cluster/types.ts'
+import { nodesHoldingWatchdog } from '../node-watchdog/lrm.ts'
+import type {
+  PowerPlanCluster,
+  PowerPlanGuest,
+  PowerPlanHaState,
+  PowerPlanNode,
+} from '../state/features/ups-observation.ts'
 
 /**
  * Extracts the data for the power failure plan from a cluster model. `hostOf` maps a node to its configured host name.
  */
-export function powerPlanClusterOf(
+export function toPowerPlanCluster(
   model: ClusterModel,
-  hostOf: (node: string) => string | undefined,
+  findHostName: (node: string) => string | undefined,
   permissions?: Permissions,
 ): PowerPlanCluster {
   const { cluster, at, trusted, margin, ceph } = model
   const hasCeph = ceph !== undefined && ceph.value.health !== 'unknown'
-  const lacks = permissions === undefined ? undefined : missingPrivilegesOf(permissions, hasCeph, model)
+  const lacks = permissions === undefined ? undefined : listMissingPlanPrivileges(permissions, hasCeph, model)
   return {
     cluster,
     at,
     trusted,
     nodes: model.nodes.map((node): PowerPlanNode => {
-      const host = hostOf(node.name)
+      const host = findHostName(node.name)
       return {
         node: node.name,
         host,
         online: node.online === true,
-        votes: model.votes?.find((each) => each.node === node.name)?.votes ?? 1,
+        votes: model.votes?.find((entry) => entry.node === node.name)?.votes ?? 1,
       }
     }),
-    guests: model.guests.filter(({ template }) => !template).map(powerPlanGuestOf),
-    ha: powerPlanHaStateOf(model, lacks),
+    guests: model.guests.filter(({ template }) => !template).map(toPowerPlanGuest),
+    ha: toPowerPlanHaState(model, lacks),
     lacks,
     ...(margin === undefined
       ? {}
@@ -44,10 +49,10 @@ export function powerPlanClusterOf(
           },
         }),
     ceph: hasCeph,
-    ...(hasCeph ? { cephFlags: cephFlagsOf(ceph.value), cephTroubles: cephProblemsOf(ceph.value) } : {}),
+    ...(hasCeph ? { cephFlags: parseCephFlags(ceph.value), cephTroubles: listCephProblems(ceph.value) } : {}),
     // Jobs that cannot run are excluded, so that the plan does not wait for them.
     replication: model.replication
-      .filter((job) => whyNotReplicated(job, model) === undefined)
+      .filter((job) => explainIdleReplication(job, model) === undefined)
       .map(({ id, source, lastSyncS, failures }) => {
         return { job: id, node: source, lastSyncMs: lastSyncS * 1_000, failing: failures > 0 }
       }),
@@ -61,21 +66,23 @@ const FEATURE_BY_PRIVILEGE = {
   'Sys.Modify': 'ceph',
 } as const
 
-function missingPrivilegesOf(
+function listMissingPlanPrivileges(
   permissions: Permissions,
   hasCeph: boolean,
   { nodes }: ClusterModel,
 ): NonNullable<PowerPlanCluster['lacks']> {
   const major = oldestMajorVersion(nodes.map(({ version }) => version))
   const features = ['power', ...(hasCeph ? (['ceph-flags'] as const) : [])] as const
-  const missing = features.flatMap((feature) => missingPrivilegesFor(feature, permissions, major))
+  const missing = features.flatMap((feature) => findMissingPrivileges(feature, permissions, major))
   return missing.flatMap(({ path, privilege }) => {
-    const what = FEATURE_BY_PRIVILEGE[privilege as keyof typeof FEATURE_BY_PRIVILEGE]
-    return what === undefined ? [] : [{ for: what, sentence: `the API token lacks ${privilege} on ${path}` }]
+    const affectedFeature = FEATURE_BY_PRIVILEGE[privilege as keyof typeof FEATURE_BY_PRIVILEGE]
+    return affectedFeature === undefined
+      ? []
+      : [{ for: affectedFeature, sentence: `the API token lacks ${privilege} on ${path}` }]
   })
 }
 
-function powerPlanGuestOf(guest: GuestModel): PowerPlanGuest {
+function toPowerPlanGuest(guest: GuestModel): PowerPlanGuest {
   const { id, name, node, running, tags, onboot, order, upS, downS, lock } = guest
   return {
     guest: id,
@@ -93,19 +100,19 @@ function powerPlanGuestOf(guest: GuestModel): PowerPlanGuest {
   }
 }
 
-function cephProblemsOf({ checks, muted = [] }: Ceph): readonly string[] {
-  const harmless = ['OSDMAP_FLAGS: noout flag', ...muted.map((name) => `${name}:`)]
-  return checks.filter((check) => !harmless.some((start) => check.startsWith(start)))
+function listCephProblems({ checks, muted = [] }: CephStatus): readonly string[] {
+  const harmlessPrefixes = ['OSDMAP_FLAGS: noout flag', ...muted.map((name) => `${name}:`)]
+  return checks.filter((check) => !harmlessPrefixes.some((prefix) => check.startsWith(prefix)))
 }
 
 /**
  * Extracts the flags, which Ceph reports only as a health warning: `OSDMAP_FLAGS: noout,pauserd,pausewr flag(s) set`.
  */
-function cephFlagsOf({ checks }: Ceph): readonly string[] {
-  const reported = checks
+function parseCephFlags({ checks }: CephStatus): readonly string[] {
+  const flagList = checks
     .map((check) => /^OSDMAP_FLAGS: (\S+) flag/.exec(check)?.[1])
     .find((flags) => flags !== undefined)
-  return reported?.split(',') ?? []
+  return flagList?.split(',') ?? []
 }
 
 /**
@@ -113,14 +120,14 @@ function cephFlagsOf({ checks }: Ceph): readonly string[] {
  * resource managers are idle. A version of HA that reports its armed state can be disarmed as a whole; in older
  * versions, each service is set to `ignored`.
  */
-function powerPlanHaStateOf(model: ClusterModel, lacks: PowerPlanCluster['lacks']): PowerPlanHaState {
+function toPowerPlanHaState(model: ClusterModel, lacks: PowerPlanCluster['lacks']): PowerPlanHaState {
   const ha = model.ha?.value
   if (ha === undefined) return { quiet: false, way: 'none', why: 'the HA status could not be fetched', services: [] }
   const services = ha.services
     .filter(({ state, requestState }) => state !== 'ignored' && requestState !== 'ignored')
     .map(({ sid, requestState }) => ({ sid, request: requestState ?? 'started' }))
-  const { busy } = haTransition(model)
-  const refused = lacks?.find((each) => each.for === 'ha')
+  const { busy } = detectHaTransition(model)
+  const missingPrivilege = lacks?.find((privilege) => privilege.for === 'ha')
   const holding = nodesHoldingWatchdog(model)
   const disarmed = ha.armed === 'disarmed'
   // Under `freeze`, HA accepts the shutdown of a guest without applying it, and ignores a second `disarm-ha`. Only
@@ -131,8 +138,8 @@ function powerPlanHaStateOf(model: ClusterModel, lacks: PowerPlanCluster['lacks'
     quiet: holding.length === 0 && ((disarmed && !isFrozen) || services.length === 0),
     holding,
     disarmed,
-    way: refused !== undefined ? 'none' : ha.armed === 'unknown' || isFrozen ? 'ignore' : 'disarm',
-    why: refused?.sentence,
+    way: missingPrivilege !== undefined ? 'none' : ha.armed === 'unknown' || isFrozen ? 'ignore' : 'disarm',
+    why: missingPrivilege?.sentence,
     services,
     busy,
   }

@@ -1,16 +1,16 @@
-import { holdsOn } from '../actions/holds.ts'
-import { durationText, list } from '../phrase.ts'
+import { listActiveHolds } from '../actions/holds.ts'
+import { formatDurationText, formatList } from '../format.ts'
 import { isIdle, isShutdownOver, runsWatchdog } from '../queries/plan-progress.ts'
 import type { HostProgress } from '../state/features/ups.ts'
 import { elapsedMs } from '../time.ts'
-import { batteryOf, isUnderForcedShutdown, urgencyOf } from './battery/runtime.ts'
+import { computeHostBattery, findShutdownUrgency, isUnderForcedShutdown } from './battery/runtime.ts'
 import { guestKey } from './guests/progress.ts'
 import { shedGuests, stopGuestsInOrder } from './guests/stop.ts'
 import { clearLegacyCephFlags } from './ha/ceph-flags.ts'
 import { releaseHaWatchdogs } from './ha/release.ts'
-import { isBatteryStatusOutdated, lastBatteryReportAt, shutdownValidityOf } from './hosts/after-blackout.ts'
-import { shutHostDown } from './hosts/shut-down.ts'
-import type { OutageEditor } from './outage-edit.ts'
+import { checkShutdownValidity, isBatteryStatusOutdated, lastBatteryReportAt } from './hosts/after-blackout.ts'
+import { advanceHostShutdown } from './hosts/shutdown.ts'
+import type { OutageEditor } from './outage-editor.ts'
 import { type DueReason, stageDueReason } from './timing/due.ts'
 import { reviewPostponement } from './timing/postpone.ts'
 
@@ -25,7 +25,7 @@ export function runStages(edit: OutageEditor): void {
   clearLegacyCephFlags(edit)
   stopShedGuests(edit)
   recheckHaRelease(edit)
-  for (const host of edit.hosts()) shutHostDown(edit, host.host)
+  for (const host of edit.hosts()) advanceHostShutdown(edit, host.host)
   finishStages(edit)
   latchCompletedForcedShutdowns(edit)
 }
@@ -35,12 +35,12 @@ function reportUrgentShutdown(edit: OutageEditor): void {
   const { state, policy, outage, now } = edit
   for (const host of edit.hosts()) {
     if (host.stage < 0 || isShutdownOver(host)) continue
-    const hurry = urgencyOf(state, policy, outage, host.hostPlan, now)
-    if (hurry === undefined) continue
-    if (outage.urgent?.code === hurry.because) return
-    edit.set({ urgent: { at: now, code: hurry.because, sentence: hurry.sentence } })
-    const what = outage.dryRun ? 'In act mode, all remaining hosts would be' : 'All remaining hosts are being'
-    return edit.report('power-outage-urgent', `${what} shut down now, in order: ${hurry.sentence}.`)
+    const urgency = findShutdownUrgency(state, policy, outage, host.hostPlan, now)
+    if (urgency === undefined) continue
+    if (outage.urgent?.code === urgency.triggerCode) return
+    edit.set({ urgent: { at: now, code: urgency.triggerCode, sentence: urgency.sentence } })
+    const prefix = outage.dryRun ? 'In act mode, all remaining hosts would be' : 'All remaining hosts are being'
+    return edit.report('power-outage-urgent', `${prefix} shut down now, in order: ${urgency.sentence}.`)
   }
 }
 
@@ -50,20 +50,20 @@ function runStage(edit: OutageEditor, index: number): void {
   const due = edit
     .hosts()
     .map((host) => ({ host, due: stageDueReasonForHost(edit, host, index) }))
-    .filter((one): one is { host: HostProgress; due: DueReason } => one.due !== undefined)
-  const own = due.filter(({ host }) => host.stage === index && host.step === 'running')
+    .filter((entry): entry is { host: HostProgress; due: DueReason } => entry.due !== undefined)
+  const dueStageHosts = due.filter(({ host }) => host.stage === index && host.step === 'running')
   const isShedding = stage.plan.shedTags.length > 0 && due.length > 0 && stage.begunAt === undefined
-  if (own.length === 0 && !isShedding) return
-  const first = own[0]?.due ?? due[0]?.due
-  if (first !== undefined && stage.begunAt === undefined) {
+  if (dueStageHosts.length === 0 && !isShedding) return
+  const dueReason = dueStageHosts[0]?.due ?? due[0]?.due
+  if (dueReason !== undefined && stage.begunAt === undefined) {
     // A plan that began in dry-run mode still steps through its stages, so that they are reported.
-    const holds = edit.outage.dryRun ? [] : holdsOn(edit.state, 'power-stage', {}, edit.now, ['dry-run'])
-    if (holds.length > 0) return reportStageBlockedByDryRun(edit, index, first)
-    beginStage(edit, index, first, own)
+    const holds = edit.outage.dryRun ? [] : listActiveHolds(edit.state, 'power-stage', {}, edit.now, ['dry-run'])
+    if (holds.length > 0) return reportStageBlockedByDryRun(edit, index, dueReason)
+    beginStage(edit, index, dueReason, dueStageHosts)
   }
   if (edit.outage.dryRun) return
   if (isShedding) shedGuests(edit, stage.plan.shedTags)
-  for (const { host } of own) markHostPreparing(edit, index, host)
+  for (const { host } of dueStageHosts) markHostPreparing(edit, index, host)
 }
 
 /** Reports, once, a stage that dry-run mode blocks. The stage stays due, and begins when the mode changes to `act`. */
@@ -88,9 +88,11 @@ function stageDueReasonForHost(edit: OutageEditor, host: HostProgress, index: nu
  */
 function mayStageBegin(edit: OutageEditor, index: number): boolean {
   const { state, policy, outage, now } = edit
-  const isInHurry = edit.hosts().some((host) => urgencyOf(state, policy, outage, host.hostPlan, now) !== undefined)
+  const isUrgent = edit
+    .hosts()
+    .some((host) => findShutdownUrgency(state, policy, outage, host.hostPlan, now) !== undefined)
   return (
-    isInHurry ||
+    isUrgent ||
     edit
       .hosts()
       .every((host) => host.stage >= index || isShutdownOver(host) || isIdle(host) || waitsForLaterStages(edit, host))
@@ -102,29 +104,37 @@ function waitsForLaterStages({ state, outage }: OutageEditor, host: HostProgress
   return host.step === 'preparing' && (runsWatchdog(state, host) || outage.stages[host.stage]?.deferred !== undefined)
 }
 
-function beginStage(edit: OutageEditor, index: number, due: DueReason, own: readonly { host: HostProgress }[]): void {
+function beginStage(
+  edit: OutageEditor,
+  index: number,
+  due: DueReason,
+  stageHosts: readonly { host: HostProgress }[],
+): void {
   const stage = edit.outage.stages[index]
   if (stage === undefined) return
   edit.setStage(index, {
     begunAt: edit.now,
     why: due.sentence,
-    lastOnBatteryAt: own[0] && lastBatteryReportAt(edit, own[0].host),
+    lastOnBatteryAt: stageHosts[0] && lastBatteryReportAt(edit, stageHosts[0].host),
   })
-  const names = own.map(({ host }) => host.host)
-  const shed = stage.plan.shedTags
-  const what = [
-    ...(shed.length === 0 ? [] : [`shutting down guests tagged ${list(shed)}`]),
-    ...(names.length === 0 ? [] : [`shutting down ${list(names)}, guests first`]),
+  const names = stageHosts.map(({ host }) => host.host)
+  const shedTags = stage.plan.shedTags
+  const actions = [
+    ...(shedTags.length === 0 ? [] : [`shutting down guests tagged ${formatList(shedTags)}`]),
+    ...(names.length === 0 ? [] : [`shutting down ${formatList(names)}, guests first`]),
   ].join('; ')
-  if (due.because === 'budget' && stage.plan.afterMs !== undefined) {
+  if (due.triggerCode === 'budget' && stage.plan.afterMs !== undefined) {
     edit.report(
       'power-stage-moved',
-      `Stage ${stage.name} begins earlier than the configured ${durationText(stage.plan.afterMs)}: ${due.sentence}.`,
+      `Stage ${stage.name} begins earlier than the configured ${formatDurationText(stage.plan.afterMs)}: ${due.sentence}.`,
     )
   }
   if (edit.outage.dryRun) {
-    edit.report('power-stage-would-begin', `In act mode, stage ${stage.name} would begin (${due.sentence}): ${what}.`)
-  } else edit.report('power-stage-begun', `Stage ${stage.name} begins (${due.sentence}): ${what}.`)
+    edit.report(
+      'power-stage-would-begin',
+      `In act mode, stage ${stage.name} would begin (${due.sentence}): ${actions}.`,
+    )
+  } else edit.report('power-stage-begun', `Stage ${stage.name} begins (${due.sentence}): ${actions}.`)
 }
 
 function markHostPreparing(edit: OutageEditor, index: number, host: HostProgress): void {
@@ -139,40 +149,40 @@ function markHostPreparing(edit: OutageEditor, index: number, host: HostProgress
  * Rechecks HA while guests are being stopped, because its state may change and the LRMs release their watchdogs late.
  */
 function recheckHaRelease(edit: OutageEditor): void {
-  const emptied = edit.hosts().filter(({ step }) => step === 'stopping-guests')
-  for (const name of new Set(emptied.map(({ cluster }) => cluster))) releaseHaWatchdogs(edit, name)
+  const drainingHosts = edit.hosts().filter(({ step }) => step === 'stopping-guests')
+  for (const name of new Set(drainingHosts.map(({ cluster }) => cluster))) releaseHaWatchdogs(edit, name)
 }
 
 /** Stops the guests that are shut down to save power. Other guests are stopped with their node. */
 function stopShedGuests(edit: OutageEditor): void {
   const shed = Object.values(edit.outage.guests).filter(({ shed, step }) => shed && step !== 'running')
-  const powered = shed.filter((guest) => {
+  const guestsToStop = shed.filter((guest) => {
     const host = guest.host === undefined ? undefined : edit.outage.hosts[guest.host]
     if (host === undefined || host.step !== 'running') return false
-    if (guest.step !== 'to-stop' || batteryOf(edit.state, edit.policy, edit.outage, host.hostPlan, edit.now)) {
-      return shutdownValidityOf(edit, host, guest.stopAskedAt ?? edit.now) === 'applies'
+    if (guest.step !== 'to-stop' || computeHostBattery(edit.state, edit.policy, edit.outage, host.hostPlan, edit.now)) {
+      return checkShutdownValidity(edit, host, guest.stopAskedAt ?? edit.now) === 'applies'
     }
     // Mains returned before the shutdown was requested, so the guest never stopped.
     edit.setGuest(guestKey(guest), { ...guest, step: 'running' })
     return false
   })
-  stopGuestsInOrder(edit, powered)
+  stopGuestsInOrder(edit, guestsToStop)
 }
 
 function finishStages(edit: OutageEditor): void {
   edit.outage.stages.forEach((stage, index) => {
     if (stage.begunAt === undefined || stage.finishedAt !== undefined) return
-    const own = edit.hosts().filter((host) => host.stage === index)
-    const isOver = own.every((host) => isShutdownOver(host) || isIdle(host))
+    const stageHosts = edit.hosts().filter((host) => host.stage === index)
+    const isOver = stageHosts.every((host) => isShutdownOver(host) || isIdle(host))
     const isShedding = Object.values(edit.outage.guests).some(
       ({ shed, step }) => shed && (step === 'to-stop' || step === 'stopping'),
     )
-    if (!isOver || (own.length === 0 && isShedding)) return
+    if (!isOver || (stageHosts.length === 0 && isShedding)) return
     edit.setStage(index, { finishedAt: edit.now })
-    const off = own.filter(({ step }) => step === 'off').map(({ host }) => host)
-    const took = durationText(elapsedMs(stage.begunAt, edit.now))
-    const result = off.length === 0 ? '' : `: ${list(off)} ${off.length === 1 ? 'is' : 'are'} off`
-    edit.report('power-stage-finished', `Stage ${stage.name} finished after ${took}${result}.`)
+    const offHosts = stageHosts.filter(({ step }) => step === 'off').map(({ host }) => host)
+    const duration = formatDurationText(elapsedMs(stage.begunAt, edit.now))
+    const result = offHosts.length === 0 ? '' : `: ${formatList(offHosts)} ${offHosts.length === 1 ? 'is' : 'are'} off`
+    edit.report('power-stage-finished', `Stage ${stage.name} finished after ${duration}${result}.`)
   })
 }
 
@@ -180,8 +190,8 @@ function finishStages(edit: OutageEditor): void {
 function latchCompletedForcedShutdowns(edit: OutageEditor): void {
   for (const row of Object.values(edit.state.upsUnits)) {
     if (row.fsd !== 'ordered') continue
-    const fed = edit.hosts().filter(({ hostPlan: { units }, stage }) => stage >= 0 && units.includes(row.unit))
-    const isDone = fed.every((host) => isShutdownOver(host) || !isUnderForcedShutdown(edit.state, host.hostPlan))
+    const upsHosts = edit.hosts().filter(({ hostPlan: { units }, stage }) => stage >= 0 && units.includes(row.unit))
+    const isDone = upsHosts.every((host) => isShutdownOver(host) || !isUnderForcedShutdown(edit.state, host.hostPlan))
     if (isDone) edit.draft.put('upsUnits', row.unit, { ...row, fsd: 'latched' })
   }
 }

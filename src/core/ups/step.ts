@@ -1,21 +1,21 @@
-import { NO_ATTEMPT } from '../actions/attempt.ts'
-import { holdsOn } from '../actions/holds.ts'
-import { durationText, list } from '../phrase.ts'
+import { INITIAL_ATTEMPT } from '../actions/attempt.ts'
+import { listActiveHolds } from '../actions/holds.ts'
+import { formatDurationText, formatList } from '../format.ts'
 import { activePowerOutage } from '../queries/supply.ts'
 import type { Draft } from '../state/draft.ts'
 import type { HostProgress, PowerOutage, StoredUpsState } from '../state/features/ups.ts'
 import type { Input, State } from '../state/types.ts'
 import type { UpsHostPolicy, UpsPolicy } from '../state/ups-policy.ts'
-import { elapsedMs, later } from '../time.ts'
+import { addMs, elapsedMs } from '../time.ts'
 import { handleActionResult } from './action-results.ts'
 import { hostLoadPercent, recordBatteryUsage } from './battery/load.ts'
 import { dischargingUpses } from './battery/runtime.ts'
 import { reportUpsProblems } from './battery/units.ts'
 import { endLeases, renewLeases } from './hosts/leases.ts'
-import { OutageEditor } from './outage-edit.ts'
+import { OutageEditor } from './outage-editor.ts'
 import { listNotRestored } from './report.ts'
 import { resumeOutageAfterRestart } from './restart.ts'
-import { stepRestart, trackMainsState } from './returning.ts'
+import { stepRestore, trackMainsState } from './restore.ts'
 import { runStages } from './stages.ts'
 
 /**
@@ -27,30 +27,30 @@ export function stepPowerFailurePlan(draft: Draft, input: Input): void {
   if (ups === undefined)
     return input.kind === 'configured' || input.kind === 'started' ? abandonOutage(draft) : undefined
   reportUpsProblems(draft, ups)
-  const live = activePowerOutage(draft.state)
-  const edit = live === undefined ? beginOutage(draft, ups) : new OutageEditor(draft, ups, live)
+  const outage = activePowerOutage(draft.state)
+  const edit = outage === undefined ? beginOutage(draft, ups) : new OutageEditor(draft, ups, outage)
   if (edit === undefined) return
   if (input.kind === 'started') resumeOutageAfterRestart(edit)
   if (input.kind === 'action-result') handleActionResult(edit, input.action, input.result)
   recordBatteryUsage(edit)
   trackMainsState(edit)
   if (edit.outage.phase === 'on-battery') runStages(edit)
-  else if (edit.outage.phase === 'returning') stepRestart(edit)
+  else if (edit.outage.phase === 'returning') stepRestore(edit)
   renewLeases(edit)
   edit.save()
 }
 
 /** Ends the plan because no UPS is configured any more. Hosts that are still off raise their own alerts. */
 function abandonOutage(draft: Draft): void {
-  const live = activePowerOutage(draft.state)
-  if (live === undefined) return
-  draft.put('powerOutages', live.id, { ...live, phase: 'over', endedAt: draft.now })
+  const outage = activePowerOutage(draft.state)
+  if (outage === undefined) return
+  draft.put('powerOutages', outage.id, { ...outage, phase: 'over', endedAt: draft.now })
   endLeases(draft)
-  const missing = listNotRestored(live)
-  const left = missing.length === 0 ? '' : ` Check ${list(missing)}.`
+  const missing = listNotRestored(outage)
+  const checkHint = missing.length === 0 ? '' : ` Check ${formatList(missing)}.`
   draft.report(
     'power-outage-over',
-    `The power failure plan has stopped because no UPS is configured any more. Manually start anything that was shut down.${left}`,
+    `The power failure plan has stopped because no UPS is configured any more. Manually start anything that was shut down.${checkHint}`,
     { severity: 'critical' },
   )
 }
@@ -61,22 +61,22 @@ function abandonOutage(draft: Draft): void {
  */
 function beginOutage(draft: Draft, policy: UpsPolicy): OutageEditor | undefined {
   const rows = new Map<string, StoredUpsState>()
-  let isTime = false
+  let shouldBegin = false
   for (const host of policy.hosts) {
     for (const row of dischargingUpses(draft.state, policy, host, draft.now)) {
       rows.set(row.unit, row)
-      const leftMs = policy.debounceMs - elapsedMs(row.since, draft.now)
-      if (leftMs <= 0 || row.low) isTime = true
-      else draft.wakeIn(leftMs)
+      const remainingMs = policy.debounceMs - elapsedMs(row.since, draft.now)
+      if (remainingMs <= 0 || row.low) shouldBegin = true
+      else draft.scheduleWakeIn(remainingMs)
     }
     for (const unit of host.units) {
       const row = draft.state.upsUnits[unit]
       if (row?.fsd !== 'ordered') continue
       rows.set(unit, row)
-      isTime = true
+      shouldBegin = true
     }
   }
-  if (!isTime) return undefined
+  if (!shouldBegin) return undefined
   const edit = new OutageEditor(draft, policy, newPowerOutage(draft, policy, [...rows.values()]))
   edit.report('power-outage-begun', outageStartMessage(edit, [...rows.keys()]))
   return edit
@@ -84,17 +84,19 @@ function beginOutage(draft: Draft, policy: UpsPolicy): OutageEditor | undefined 
 
 function newPowerOutage(draft: Draft, policy: UpsPolicy, rows: readonly StoredUpsState[]): PowerOutage {
   const { state, now } = draft
-  const first = rows.filter(({ supply }) => supply === 'battery').map(({ since }) => since)
-  const startedAt = first.sort((a, b) => a.wallMs - b.wallMs)[0] ?? now
+  const batteryStartTimes = rows.filter(({ supply }) => supply === 'battery').map(({ since }) => since)
+  const startedAt = batteryStartTimes.sort((a, b) => a.wallMs - b.wallMs)[0] ?? now
   return {
     id: draft.newId('outage'),
     startedAt,
     phase: 'on-battery',
-    dryRun: holdsOn(state, 'power-failure', {}, now, ['dry-run']).length > 0,
+    dryRun: listActiveHolds(state, 'power-failure', {}, now, ['dry-run']).length > 0,
     relapses: 0,
     units: {},
     stages: policy.stages.map((plan) => ({ name: plan.name, plan })),
-    hosts: Object.fromEntries(policy.hosts.map((fed) => [fed.host, newHostProgress(state, policy, fed, now)])),
+    hosts: Object.fromEntries(
+      policy.hosts.map((hostPlan) => [hostPlan.host, newHostProgress(state, policy, hostPlan, now)]),
+    ),
     clusters: {},
     guests: {},
     timeline: [],
@@ -104,23 +106,23 @@ function newPowerOutage(draft: Draft, policy: UpsPolicy, rows: readonly StoredUp
 export function newHostProgress(
   state: State,
   policy: UpsPolicy,
-  fed: UpsHostPolicy,
+  hostPlan: UpsHostPolicy,
   since: HostProgress['since'],
 ): HostProgress {
-  const site = Object.values(state.powerSites).find(({ nodes }) => nodes.some(({ host }) => host === fed.host))
-  const node = site?.nodes.find(({ host }) => host === fed.host)?.node
-  const cluster = site?.cluster ?? state.policy.hosts.find(({ name }) => name === fed.host)?.cluster
-  const takesPercent = hostLoadPercent(state, policy, fed, since)
+  const site = Object.values(state.powerSites).find(({ nodes }) => nodes.some(({ host }) => host === hostPlan.host))
+  const node = site?.nodes.find(({ host }) => host === hostPlan.host)?.node
+  const cluster = site?.cluster ?? state.policy.hosts.find(({ name }) => name === hostPlan.host)?.cluster
+  const takesPercent = hostLoadPercent(state, policy, hostPlan, since)
   return {
-    host: fed.host,
+    host: hostPlan.host,
     cluster: cluster ?? '',
-    node: node ?? fed.host,
-    hostPlan: fed,
-    stage: policy.stages.findIndex(({ hosts }) => hosts.includes(fed.host)),
+    node: node ?? hostPlan.host,
+    hostPlan,
+    stage: policy.stages.findIndex(({ hosts }) => hosts.includes(hostPlan.host)),
     takesPercent,
     step: 'running',
     since,
-    attempt: NO_ATTEMPT,
+    attempt: INITIAL_ATTEMPT,
   }
 }
 
@@ -128,12 +130,14 @@ function outageStartMessage(edit: OutageEditor, units: readonly string[]): strin
   const { outage, policy, now } = edit
   const stage = outage.stages[0]
   const afterMs = stage?.plan.afterMs
-  const next =
+  const nextStepText =
     stage === undefined
       ? ' No shutdown stage is configured, so nothing will be shut down.'
       : afterMs === undefined
         ? ''
-        : ` ${outage.dryRun ? 'The watchdog is in dry-run mode, so steps will be reported but not carried out.' : `If the outage continues, stage ${stage.name} will begin in ${durationText(Math.max(0, elapsedMs(now, later(outage.startedAt, afterMs))))}.`}`
-  const on = policy.hosts.filter(({ units: own }) => own.some((unit) => units.includes(unit))).map(({ host }) => host)
-  return `Power failure: UPS ${list(units)} ${units.length === 1 ? 'is' : 'are'} powering ${list(on)}.${next}`
+        : ` ${outage.dryRun ? 'The watchdog is in dry-run mode, so steps will be reported but not carried out.' : `If the outage continues, stage ${stage.name} will begin in ${formatDurationText(Math.max(0, elapsedMs(now, addMs(outage.startedAt, afterMs))))}.`}`
+  const poweredHosts = policy.hosts
+    .filter(({ units: hostUnits }) => hostUnits.some((unit) => units.includes(unit)))
+    .map(({ host }) => host)
+  return `Power failure: UPS ${formatList(units)} ${units.length === 1 ? 'is' : 'are'} powering ${formatList(poweredHosts)}.${nextStepText}`
 }

@@ -1,15 +1,15 @@
 import type { AlertingDependency } from '../audit/types.ts'
-import { guestTitle } from '../cluster/guest-duty.ts'
-import { list } from '../phrase.ts'
-import { type FailoverFacts, type Server, storagesServedBy } from '../placement/site.ts'
-import { roundOf } from '../state/initial.ts'
-import { namesOf } from './guests.ts'
-import type { Statement, WhatIfInput } from './types.ts'
+import { formatGuestName } from '../cluster/guest-state.ts'
+import { formatList } from '../format.ts'
+import { type FailoverFacts, listServedStorages, type Server } from '../placement/failover-context.ts'
+import { getRoundState } from '../state/initial.ts'
+import { formatTruncatedNames } from './guests.ts'
+import type { PredictionLine, WhatIfInput } from './types.ts'
 
-/** The failed host or one of its guests. `comesBack` is set for a guest that HA restarts on another node. */
-export type Casualty = Server & { readonly title: string; readonly id?: string; readonly comesBack: boolean }
+/** The failed host or one of its guests. `isRestartedByHa` is set for a guest that HA restarts on another node. */
+export type FailedMachine = Server & { readonly title: string; readonly id?: string; readonly isRestartedByHa: boolean }
 
-const ROLES: Readonly<Record<AlertingDependency['what'], (name: string) => string>> = {
+const ROLE_DESCRIPTIONS: Readonly<Record<AlertingDependency['what'], (name: string) => string>> = {
   'name-server': () => 'is this watchdog’s name server',
   gateway: () => 'is this watchdog’s gateway',
   'power-device': (name) => `runs the power device ${name}`,
@@ -21,69 +21,78 @@ const ROLES: Readonly<Record<AlertingDependency['what'], (name: string) => strin
 /** Describes which of the watchdog's own dependencies would fail together with the host. */
 export function describeDependencies(
   input: WhatIfInput,
-  casualties: readonly Casualty[],
-  home?: Casualty,
-): Statement[] {
+  failedMachines: readonly FailedMachine[],
+  watchdogMachine?: FailedMachine,
+): PredictionLine[] {
   const { relied, channels } = input.path
-  const ownerOf = ({ addresses }: AlertingDependency) =>
-    casualties.find((casualty) => addresses.some((address) => casualty.addresses.includes(address)))
-  const statements = relied.flatMap((dependency): Statement[] => {
+  const findOwner = ({ addresses }: AlertingDependency) =>
+    failedMachines.find((machine) => addresses.some((address) => machine.addresses.includes(address)))
+  const statements = relied.flatMap((dependency): PredictionLine[] => {
     const { what, name } = dependency
-    const owner = ownerOf(dependency)
+    const owner = findOwner(dependency)
     if (owner === undefined) return []
-    const hasSpare = what === 'name-server' && relied.some((each) => each.what === what && ownerOf(each) === undefined)
-    const ending = owner.comesBack
+    const hasSpare =
+      what === 'name-server' && relied.some((other) => other.what === what && findOwner(other) === undefined)
+    const suffix = owner.isRestartedByHa
       ? ', and would be unavailable until HA restarts it'
       : hasSpare
         ? ', but another one is available'
         : ''
-    const sentence = `${owner.title} ${ROLES[what](name)}${ending}.`
-    if (ending !== '') return [{ topic: 'watchdog', severity: 'info', sentence }]
+    const sentence = `${owner.title} ${ROLE_DESCRIPTIONS[what](name)}${suffix}.`
+    if (suffix !== '') return [{ topic: 'watchdog', severity: 'info', sentence }]
     return [{ topic: 'watchdog', severity: 'warning', sentence, brief: 'the watchdog depends on it' }]
   })
-  const lost = relied.filter((each) => each.what === 'channel' && ownerOf(each)?.comesBack === false)
-  if (channels.length > 0 && channels.every((channel) => lost.some(({ name }) => name === channel))) {
+  const lostChannels = relied.filter((other) => other.what === 'channel' && findOwner(other)?.isRestartedByHa === false)
+  if (channels.length > 0 && channels.every((channel) => lostChannels.some(({ name }) => name === channel))) {
     const sentence = 'No notification channel would be available, so no alerts would be sent.'
     statements.push({ topic: 'watchdog', severity: 'critical', sentence, brief: 'no alerts are sent' })
   }
-  return home === undefined ? statements : [describeOwnFailure(input, home), ...statements]
+  return watchdogMachine === undefined ? statements : [describeWatchdogFailure(input, watchdogMachine), ...statements]
 }
 
-function describeOwnFailure({ state, path }: WhatIfInput, { title, comesBack }: Casualty): Statement {
-  const say = (severity: Statement['severity'], rest: string, brief?: string): Statement => ({
+function describeWatchdogFailure(
+  { state, path }: WhatIfInput,
+  { title, isRestartedByHa }: FailedMachine,
+): PredictionLine {
+  const buildLine = (severity: PredictionLine['severity'], rest: string, brief?: string): PredictionLine => ({
     ...{ topic: 'watchdog', severity, sentence: `This watchdog runs on ${title}${rest}.`, brief },
   })
-  if (roundOf(state).pair !== undefined)
-    return say('info', '. Another instance would take over as long as etcd keeps quorum')
-  if (comesBack) return say('info', ', and would be unavailable until HA restarts it')
+  if (getRoundState(state).pair !== undefined)
+    return buildLine('info', '. Another instance would take over as long as etcd keeps quorum')
+  if (isRestartedByHa) return buildLine('info', ', and would be unavailable until HA restarts it')
   const brief = 'the watchdog stops'
   if (path.heartbeats.length > 0 || path.relay)
-    return say('warning', ' and would stop. Its heartbeat or relay would report the outage', brief)
-  return say('critical', ' and would stop, so you would get no alerts', brief)
+    return buildLine('warning', ' and would stop. Its heartbeat or relay would report the outage', brief)
+  return buildLine('critical', ' and would stop, so you would get no alerts', brief)
 }
 
 /**
  * Describes which guests on other nodes would lose access to their disks because their storage is served by the failed
  * host or one of its guests.
  */
-export function describeServedStorages(facts: FailoverFacts, casualties: readonly Casualty[]): Statement[] {
+export function describeServedStorages(
+  facts: FailoverFacts,
+  failedMachines: readonly FailedMachine[],
+): PredictionLine[] {
   const { guests, storages } = facts.model
-  const failing = new Set(casualties.map(({ id }) => id))
-  return casualties.flatMap((server): Statement[] => {
-    const served = storagesServedBy(facts, server).filter((name) => storages.some(({ storage }) => storage === name))
-    if (served.length === 0) return []
-    const others = guests.filter(({ id, running }) => running !== false && !failing.has(id))
-    const users = others.filter(({ needs }) => needs?.some((each) => served.includes(each)))
-    const unread = others.filter(({ needs }) => needs === undefined)
-    const start = `${server.title} serves the storage ${list(served)}`
-    const soThat = (those: typeof guests, verb: string) =>
-      `${start}, so ${namesOf(those.map((guest) => ({ name: guestTitle(guest) })))} ${verb} until it is back.`
-    if (users.length === 0 && unread.length > 0)
-      return [{ topic: 'storage', severity: 'warning', sentence: soThat(unread, 'may hang') }]
+  const failedIds = new Set(failedMachines.map(({ id }) => id))
+  return failedMachines.flatMap((server): PredictionLine[] => {
+    const servedStorages = listServedStorages(facts, server).filter((name) =>
+      storages.some(({ storage }) => storage === name),
+    )
+    if (servedStorages.length === 0) return []
+    const others = guests.filter(({ id, running }) => running !== false && !failedIds.has(id))
+    const users = others.filter(({ needs }) => needs?.some((storageName) => servedStorages.includes(storageName)))
+    const unknownGuests = others.filter(({ needs }) => needs === undefined)
+    const prefix = `${server.title} serves the storage ${formatList(servedStorages)}`
+    const describeImpact = (affectedGuests: typeof guests, verb: string) =>
+      `${prefix}, so ${formatTruncatedNames(affectedGuests.map((guest) => ({ name: formatGuestName(guest) })))} ${verb} until it is back.`
+    if (users.length === 0 && unknownGuests.length > 0)
+      return [{ topic: 'storage', severity: 'warning', sentence: describeImpact(unknownGuests, 'may hang') }]
     if (users.length === 0)
-      return [{ topic: 'storage', severity: 'info', sentence: `${start}, which no other running guest uses.` }]
-    const sentence = soThat(users, 'would hang')
-    const severity = server.comesBack ? 'warning' : 'critical'
-    return [{ topic: 'storage', severity, sentence, brief: `guests on ${list(served)} hang` }]
+      return [{ topic: 'storage', severity: 'info', sentence: `${prefix}, which no other running guest uses.` }]
+    const sentence = describeImpact(users, 'would hang')
+    const severity = server.isRestartedByHa ? 'warning' : 'critical'
+    return [{ topic: 'storage', severity, sentence, brief: `guests on ${formatList(servedStorages)} hang` }]
   })
 }

@@ -1,10 +1,10 @@
 import type { AlertingPath } from '../audit/types.ts'
 import type { ClusterViews } from '../cluster/types.ts'
 import type { GuardCode, Hold } from '../codes.ts'
-import type { CephOutlook } from '../placement/ceph.ts'
-import type { FailoverFacts } from '../placement/site.ts'
+import type { CephPrediction } from '../placement/ceph.ts'
+import type { FailoverFacts } from '../placement/failover-context.ts'
 import type { State } from '../state/types.ts'
-import type { At } from '../time.ts'
+import type { Instant } from '../time.ts'
 
 /** The severities of a prediction, from the mildest to the worst. */
 export const WHAT_IF_SEVERITIES = ['ok', 'info', 'warning', 'critical'] as const
@@ -22,7 +22,7 @@ export type WhatIfCluster = FailoverFacts & {
 
 export type WhatIfInput = {
   readonly state: State
-  readonly now: At
+  readonly now: Instant
   readonly clusters: readonly WhatIfCluster[]
   readonly path: Pick<AlertingPath, 'ownAddresses' | 'relied' | 'channels' | 'heartbeats' | 'relay'>
 }
@@ -34,9 +34,9 @@ export type WhatIfLine = {
 }
 
 /** A line of the prediction. `brief` is a short form for the summary, and is set only if the line belongs there. */
-export type Statement = WhatIfLine & { readonly brief?: string }
+export type PredictionLine = WhatIfLine & { readonly brief?: string }
 
-export type GuestOutlook = {
+export type PredictedGuestOutcome = {
   readonly id: string
   readonly name: string
   /**
@@ -50,7 +50,7 @@ export type GuestOutlook = {
   readonly replicaAgeMs?: number
 }
 
-export type RecoveryOutlook = {
+export type RecoveryPrediction = {
   readonly outcome: (typeof RECOVERY_OUTCOMES)[number]
   readonly noticeMs: number
   /** The time from the failure until the host is back. Undefined if a guard blocks or delays the power cycle. */
@@ -62,15 +62,15 @@ export type RecoveryOutlook = {
 }
 
 /** What would happen if a host failed now. */
-export type WhatIf = {
+export type WhatIfResult = {
   readonly host: string
   readonly severity: WhatIfSeverity
   readonly summary: string
   readonly lines: readonly WhatIfLine[]
   /** Sentences that describe what the prediction could not take into account. */
   readonly unseen: readonly string[]
-  readonly recovery: RecoveryOutlook
+  readonly recovery: RecoveryPrediction
   readonly quorum?: 'holds' | 'lost' | 'unknown'
-  readonly ceph?: CephOutlook['outcome']
-  readonly guests: readonly GuestOutlook[]
+  readonly ceph?: CephPrediction['outcome']
+  readonly guests: readonly PredictedGuestOutcome[]
 }

@@ -2,9 +2,9 @@ import { expect, test } from 'vitest'
 import { toPostableAlerts } from './alertmanager/postable.ts'
 import { splitIntoPosts as discord } from './discord/layout.ts'
 import { composeMail } from './email/compose.ts'
-import { payloadText } from './payload.ts'
-import { partsFrom as slack } from './slack/layout.ts'
-import { partsFrom as telegram } from './telegram/layout.ts'
+import { serializePayload } from './payload.ts'
+import { splitIntoSlackPosts as slack } from './slack/layout.ts'
+import { splitIntoTelegramPosts as telegram } from './telegram/layout.ts'
 import { sampleAlert, sampleMessage } from './testing/sample-message.ts'
 
 const CARD = 'https://dog.example.org/#/alerts/7'
@@ -17,10 +17,10 @@ test.each<[string, () => unknown, string]>([
   ['Slack', () => [...slack(0, layout)], `<${CARD}|Open>`],
   ['Telegram', () => [...telegram(0, message, false)], `${CARD}\\">Open</a>`],
   ['mail', async () => (await mail()).replaceAll('=\r\n', ''), `Open: ${CARD}`],
-  ['a webhook or command', () => JSON.parse(payloadText(message)), `"pageUrl":"${CARD}"`],
+  ['a webhook or command', () => JSON.parse(serializePayload(message)), `"pageUrl":"${CARD}"`],
   [
     'Alertmanager',
-    () => toPostableAlerts(message, { nowMs: message.createdMs, firingForMs: 1, plain: false }),
+    () => toPostableAlerts(message, { nowMs: message.createdMs, firingTtlMs: 1, plain: false }),
     `"generatorURL":"${CARD}"`,
   ],
 ])('a notification by %s links to the card of its alert', async (_, render, link) => {

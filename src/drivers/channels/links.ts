@@ -1,5 +1,5 @@
 import type { Message, MessageAlert } from '../../ports/notifier.ts'
-import { alertLines } from './wording.ts'
+import { alertLines } from './format.ts'
 
 const MAX_URL_LENGTH = 400
 
@@ -19,12 +19,12 @@ export function alertLinks(alert: MessageAlert): { readonly word: string; readon
  */
 export function linesWithoutLinks(alert: MessageAlert, message: Message): string[] {
   const { pageUrl, runbookUrl, link, ...rest } = alert
-  const asText = {
+  const nonLinkFields = {
     ...(pageUrl === undefined || safeWebUrl(pageUrl) !== undefined ? {} : { pageUrl }),
     ...(runbookUrl === undefined || safeWebUrl(runbookUrl) !== undefined ? {} : { runbookUrl }),
     ...(link === undefined || safeWebUrl(link) !== undefined ? {} : { link }),
   }
-  return alertLines({ ...rest, ...asText }, message)
+  return alertLines({ ...rest, ...nonLinkFields }, message)
 }
 
 /**

@@ -38,15 +38,15 @@ describe('unsuccessful responses', () => {
     [301, 'rejected', 'never', false],
     [307, 'rejected', 'never', false],
     [100, 'malformed-answer', 'later', true],
-  ])('HTTP status %i is classified', (status, code, advice, mayHaveArrived) => {
-    expect(failureFromStatus(answer(status))).toMatchObject({ ok: false, code, advice, mayHaveArrived })
+  ])('HTTP status %i is classified', (status, code, retryAdvice, mayHaveArrived) => {
+    expect(failureFromStatus(answer(status))).toMatchObject({ ok: false, code, retryAdvice, mayHaveArrived })
   })
 
   it("a failure carries the retry delay and the service's error text", () => {
     expect(failureFromStatus(answer(429, 1500), 'slow down')).toEqual({
       ok: false,
       code: 'rate-limited',
-      advice: 'later',
+      retryAdvice: 'later',
       sentence: 'the server returned HTTP 429: slow down',
       retryAfterMs: 1500,
       mayHaveArrived: false,
@@ -63,16 +63,16 @@ describe('unsuccessful responses', () => {
 describe('no response', () => {
   it('a request without a response is retried', () => {
     const failure = { ok: false, code: 'timeout', sentence: 'no whole answer', mayHaveArrived: true } as const
-    expect(noResponseFailure(failure)).toEqual({ ...failure, advice: 'later' })
+    expect(noResponseFailure(failure)).toEqual({ ...failure, retryAdvice: 'later' })
   })
 })
 
 describe('the plain form', () => {
   it('a rejection of the plain form is permanent', () => {
     const refusal = sendFailure('rejected', 'plain', 'no')
-    expect(permanentIfAlreadyPlain(refusal, false).advice).toBe('plain')
-    expect(permanentIfAlreadyPlain(refusal, true).advice).toBe('never')
-    expect(permanentIfAlreadyPlain(sendFailure('timeout', 'later', 'no'), true).advice).toBe('later')
+    expect(permanentIfAlreadyPlain(refusal, false).retryAdvice).toBe('plain')
+    expect(permanentIfAlreadyPlain(refusal, true).retryAdvice).toBe('never')
+    expect(permanentIfAlreadyPlain(sendFailure('timeout', 'later', 'no'), true).retryAdvice).toBe('later')
   })
 })
 
@@ -82,7 +82,7 @@ describe('a secret that is missing', () => {
     expect(await catchMissingSecret(send)).toEqual({
       ok: false,
       code: 'secret-missing',
-      advice: 'later',
+      retryAdvice: 'later',
       sentence: 'the environment variable X is not set',
       mayHaveArrived: false,
     })

@@ -1,18 +1,18 @@
 import { SecretMissing } from '../../config/secret.ts'
 import type { HttpFailure, HttpResponse } from '../../io/http-client/call.ts'
-import { withoutSecrets } from '../../io/process/last-output-line.ts'
+import { redactSecretEncodings } from '../../io/process/last-output-line.ts'
 import type { NotifyFailure, SendOutcome } from '../../ports/notifier.ts'
 
 type SendFailure = Extract<SendOutcome, { ok: false }>
 
 export function sendFailure(
   code: NotifyFailure,
-  advice: SendFailure['advice'],
+  retryAdvice: SendFailure['retryAdvice'],
   sentence: string,
-  more: Pick<SendFailure, 'retryAfterMs' | 'progress'> & { readonly mayHaveArrived?: boolean } = {},
+  extra: Pick<SendFailure, 'retryAfterMs' | 'progress'> & { readonly mayHaveArrived?: boolean } = {},
 ): SendFailure {
-  const { mayHaveArrived = false, ...rest } = more
-  return { ok: false, code, advice, sentence, mayHaveArrived, ...rest }
+  const { mayHaveArrived = false, ...rest } = extra
+  return { ok: false, code, retryAdvice, sentence, mayHaveArrived, ...rest }
 }
 
 /** Returns the outcome of a request that got no response. Such a request is always retried. */
@@ -25,24 +25,25 @@ export function noResponseFailure(failure: HttpFailure): SendFailure {
  * Maps an unsuccessful HTTP status to a failure, for statuses that the service does not document specifically. A
  * redirect is not followed, so it counts as a wrong URL.
  */
-export function failureFromStatus(answer: HttpResponse, words = ''): SendFailure {
-  const { status, retryAfterMs, sentBytes } = answer
-  const said = words === '' ? `the server returned HTTP ${status}` : `the server returned HTTP ${status}: ${words}`
-  const wait = retryAfterMs === undefined ? {} : { retryAfterMs }
-  if (status === 429) return sendFailure('rate-limited', 'later', said, wait)
-  if (status === 408 || status === 425) return sendFailure('timeout', 'later', said, wait)
-  if (status >= 500) return sendFailure('server-error', 'later', said, { ...wait, mayHaveArrived: status === 504 })
-  if (status === 401 || status === 403) return sendFailure('credentials-refused', 'never', said)
-  if (status === 404 || status === 410) return sendFailure('not-found', 'never', said)
+export function failureFromStatus(response: HttpResponse, detail = ''): SendFailure {
+  const { status, retryAfterMs, sentBytes } = response
+  const message = detail === '' ? `the server returned HTTP ${status}` : `the server returned HTTP ${status}: ${detail}`
+  const retryOptions = retryAfterMs === undefined ? {} : { retryAfterMs }
+  if (status === 429) return sendFailure('rate-limited', 'later', message, retryOptions)
+  if (status === 408 || status === 425) return sendFailure('timeout', 'later', message, retryOptions)
+  if (status >= 500)
+    return sendFailure('server-error', 'later', message, { ...retryOptions, mayHaveArrived: status === 504 })
+  if (status === 401 || status === 403) return sendFailure('credentials-refused', 'never', message)
+  if (status === 404 || status === 410) return sendFailure('not-found', 'never', message)
   if (status === 413) {
     const size = sentBytes === undefined ? '' : ` of ${sentBytes.toLocaleString('en')} bytes`
-    return sendFailure('too-large', 'plain', `the message${size} is too large: ${said}`)
+    return sendFailure('too-large', 'plain', `the message${size} is too large: ${message}`)
   }
   if (status >= 300 && status < 400) {
-    return sendFailure('rejected', 'never', `${said}; redirects are not followed, so configure the final URL`)
+    return sendFailure('rejected', 'never', `${message}; redirects are not followed, so configure the final URL`)
   }
-  if (status >= 400) return sendFailure('rejected', 'plain', said)
-  return sendFailure('malformed-answer', 'later', said, { mayHaveArrived: true })
+  if (status >= 400) return sendFailure('rejected', 'plain', message)
+  return sendFailure('malformed-answer', 'later', message, { mayHaveArrived: true })
 }
 
 /** Runs `send` and turns an unreadable secret into a retryable failure. */
@@ -56,8 +57,8 @@ export async function catchMissingSecret(send: () => Promise<SendOutcome>): Prom
 }
 
 /** Makes a failure permanent if it recommends a retry in plain text but the message was already sent as plain text. */
-export function permanentIfAlreadyPlain(refusal: SendFailure, plain: boolean): SendFailure {
-  return plain && refusal.advice === 'plain' ? { ...refusal, advice: 'never' } : refusal
+export function permanentIfAlreadyPlain(failure: SendFailure, plain: boolean): SendFailure {
+  return plain && failure.retryAdvice === 'plain' ? { ...failure, retryAdvice: 'never' } : failure
 }
 
 /**
@@ -68,7 +69,7 @@ export function resendIfEditRejected<Outcome extends { readonly ok: true }>(
   plain: boolean,
 ): Outcome | SendFailure {
   if (outcome.ok) return outcome
-  return permanentIfAlreadyPlain(outcome, plain).advice === 'never' ? { ...outcome, advice: 'anew' } : outcome
+  return permanentIfAlreadyPlain(outcome, plain).retryAdvice === 'never' ? { ...outcome, retryAdvice: 'anew' } : outcome
 }
 
 /**
@@ -76,7 +77,7 @@ export function resendIfEditRejected<Outcome extends { readonly ok: true }>(
  * in all their common encodings.
  */
 export function redactedExcerpt(text: string, secrets: readonly string[] = []): string {
-  return withoutSecrets(text, secrets)
+  return redactSecretEncodings(text, secrets)
     .replace(/[\p{Cc}\p{Cf}\s]+/gu, ' ')
     .trim()
     .slice(0, 200)

@@ -1,5 +1,5 @@
 import type { Message, MessageAlert } from '../../ports/notifier.ts'
-import { isValidTimestamp, plainText, titleLine, truncate } from './wording.ts'
+import { isValidTimestamp, plainText, titleLine, truncate } from './format.ts'
 
 /** The payload version. Fields may be added within a version, so consumers should ignore unknown fields. */
 export const PAYLOAD_VERSION = '1'
@@ -23,13 +23,13 @@ const SHORT_FORM_TEXT_LENGTH = 2000
  * Times are RFC 3339 in UTC. Unknown values are omitted. Text is not escaped and may contain anything that a label can.
  * With `short`, long texts are truncated, and the annotations and the timeline are empty.
  */
-export function payloadText(message: Message, short = false): string {
+export function serializePayload(message: Message, short = false): string {
   // JSON can encode a lone surrogate, but many parsers then reject the whole document.
-  const whole = (_key: string, value: unknown) => (typeof value === 'string' ? value.toWellFormed() : value)
-  return JSON.stringify(payloadOf(message, short), whole)
+  const replacer = (_key: string, value: unknown) => (typeof value === 'string' ? value.toWellFormed() : value)
+  return JSON.stringify(buildPayload(message, short), replacer)
 }
 
-function payloadOf(message: Message, short: boolean): object {
+function buildPayload(message: Message, short: boolean): object {
   const { key, thread, kind, status, severity, late, sender, createdMs } = message
   const text = plainText(message)
   return {
@@ -44,24 +44,24 @@ function payloadOf(message: Message, short: boolean): object {
     title: titleLine(message),
     text: short ? truncate(text, SHORT_FORM_TEXT_LENGTH) : text,
     late,
-    alerts: message.alerts.map((alert) => alertPayload(alert, short)),
+    alerts: message.alerts.map((alert) => buildAlertPayload(alert, short)),
   }
 }
 
-function alertPayload(alert: MessageAlert, short: boolean): object {
+function buildAlertPayload(alert: MessageAlert, short: boolean): object {
   const { fingerprint, event, status, severity, folded, pageUrl, runbookUrl, link, acknowledgedBy } = alert
-  const line = (text: string) => (short ? truncate(text, SHORT_FORM_LINE_LENGTH) : text)
+  const truncateLine = (text: string) => (short ? truncate(text, SHORT_FORM_LINE_LENGTH) : text)
   const annotations = Object.fromEntries(
     Object.entries(alert.annotations).map(([name, value]) => [name.toWellFormed(), value]),
   )
-  const labels = Object.entries(alert.labels).map(([name, value]) => [name.toWellFormed(), line(value)])
+  const labels = Object.entries(alert.labels).map(([name, value]) => [name.toWellFormed(), truncateLine(value)])
   return {
     fingerprint,
     event,
     status,
     severity,
-    summary: line(alert.summary),
-    description: line(alert.description),
+    summary: truncateLine(alert.summary),
+    description: truncateLine(alert.description),
     labels: Object.fromEntries(labels),
     annotations: short ? {} : annotations,
     startsAt: toIsoTime(alert.startsMs),

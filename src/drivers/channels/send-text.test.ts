@@ -7,7 +7,7 @@ import { sampleAlert, sampleMessage } from './testing/sample-message.ts'
 import type { TextLimits } from './text-parts.ts'
 
 const LIMITS: TextLimits = { maxTitle: 100, maxText: 400, size: (text) => text.length }
-const way = { withinMs: 60_000, signal: neverAborted }
+const way = { timeLimitMs: 60_000, signal: neverAborted }
 const alerts = Array.from({ length: 7 }, (_, index) => sampleAlert({ summary: `alert ${index}.` }))
 const request: SendRequest = { message: sampleMessage({ alerts }), plain: false }
 const summariesIn = (texts: readonly string[]) => texts.join('').match(/alert \d\./g)

@@ -1,6 +1,6 @@
 import type { SendOutcome, SendRequest } from '../../ports/notifier.ts'
-import { failureWithProgress, isAllSent, type PostResult, readProgress, sendParts } from './parts.ts'
-import { type TextLimits, type TextPart, textParts } from './text-parts.ts'
+import { failureWithProgress, isAllSent, type PostResult, readProgress, sendParts } from './message-parts.ts'
+import { splitIntoTextParts, type TextLimits, type TextPart } from './text-parts.ts'
 
 /**
  * Sends a message as plain text in as many posts as needed. A retry resumes at the first unsent alert, even if the rest
@@ -9,15 +9,18 @@ import { type TextLimits, type TextPart, textParts } from './text-parts.ts'
 export async function sendText(
   { message, progress }: SendRequest,
   limits: TextLimits,
-  way: { readonly withinMs: number; readonly signal: AbortSignal },
+  options: { readonly timeLimitMs: number; readonly signal: AbortSignal },
   post: (part: TextPart) => Promise<PostResult>,
 ): Promise<SendOutcome> {
-  let done = readProgress(progress)
-  if (!isAllSent(done, message.alerts.length)) {
-    const parts = textParts(message, limits, done.alerts).map((part) => ({ alerts: part.alerts.length, body: part }))
-    const end = await sendParts(parts, done, post, { ...way, now: () => performance.now() })
-    if (end.stopped !== undefined) return failureWithProgress(end.stopped, end.progress)
-    done = end.progress
+  let currentProgress = readProgress(progress)
+  if (!isAllSent(currentProgress, message.alerts.length)) {
+    const parts = splitIntoTextParts(message, limits, currentProgress.alerts).map((part) => ({
+      alerts: part.alerts.length,
+      body: part,
+    }))
+    const result = await sendParts(parts, currentProgress, post, { ...options, now: () => performance.now() })
+    if (result.stopped !== undefined) return failureWithProgress(result.stopped, result.progress)
+    currentProgress = result.progress
   }
-  return { ok: true, ref: done.ids.at(-1) }
+  return { ok: true, ref: currentProgress.ids.at(-1) }
 }

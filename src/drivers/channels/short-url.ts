@@ -6,7 +6,7 @@ export type UrlOptions = {
   get(name: string): string | undefined
   all(name: string): readonly string[]
   /** Parses a boolean parameter. Returns `usual` if it is absent, and undefined if it is neither yes nor no. */
-  isYes(name: string, usual: boolean): boolean | undefined
+  getBoolean(name: string, defaultValue: boolean): boolean | undefined
 }
 
 const TRUE_VALUES = new Set(['yes', 'y', 'true', '1'])
@@ -25,24 +25,24 @@ export function parseUrlOptions(
   names: Readonly<Record<string, string>>,
   ignored: readonly string[],
 ): UrlOptions | undefined {
-  const given = new Map<string, string[]>()
-  for (const [written, value] of url.searchParams) {
-    const key = written.toLowerCase()
+  const values = new Map<string, string[]>()
+  for (const [rawKey, value] of url.searchParams) {
+    const key = rawKey.toLowerCase()
     const name = Object.hasOwn(names, key) ? names[key] : undefined
     if (name === undefined && !ignored.includes(key)) return undefined
-    if (name !== undefined && value !== '') given.set(name, [...(given.get(name) ?? []), value])
+    if (name !== undefined && value !== '') values.set(name, [...(values.get(name) ?? []), value])
   }
-  const get = (name: string) => given.get(name)?.[0]
+  const get = (name: string) => values.get(name)?.[0]
   return {
     get,
-    all: (name) => given.get(name) ?? [],
-    isYes: (name, usual) => parseYesNo(get(name) ?? (usual ? 'yes' : 'no')),
+    all: (name) => values.get(name) ?? [],
+    getBoolean: (name, defaultValue) => parseYesNo(get(name) ?? (defaultValue ? 'yes' : 'no')),
   }
 }
 
 export function parseYesNo(text: string): boolean | undefined {
-  const word = text.toLowerCase()
-  return TRUE_VALUES.has(word) || (FALSE_VALUES.has(word) ? false : undefined)
+  const normalized = text.toLowerCase()
+  return TRUE_VALUES.has(normalized) || (FALSE_VALUES.has(normalized) ? false : undefined)
 }
 
 /**

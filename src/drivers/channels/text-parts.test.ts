@@ -2,7 +2,7 @@ import fc from 'fast-check'
 import { describe, expect, it } from 'vitest'
 import { hostileMessage, missingAlertIndexes } from './testing/hostile-message.ts'
 import { sampleAlert, sampleMessage } from './testing/sample-message.ts'
-import { type TextLimits, textParts } from './text-parts.ts'
+import { splitIntoTextParts, type TextLimits } from './text-parts.ts'
 
 const characters: TextLimits = { maxTitle: 100, maxText: 1000, size: (text) => text.length }
 const bytes: TextLimits = {
@@ -21,7 +21,7 @@ const many = (count: number, description = 'No probe has answered.') =>
 
 describe('text parts', () => {
   it('a message that fits is one post with its details and sender', () => {
-    expect(textParts(sampleMessage({ late: 'delivered 3 h late' }), characters)).toMatchObject([
+    expect(splitIntoTextParts(sampleMessage({ late: 'delivered 3 h late' }), characters)).toMatchObject([
       {
         title: '🔥 CRITICAL pve3 is down',
         text: [
@@ -41,21 +41,21 @@ describe('text parts', () => {
   })
 
   it('a post includes the summary if it differs from the title', () => {
-    const [part] = textParts(sampleMessage({ title: 'trouble' }), characters)
+    const [part] = splitIntoTextParts(sampleMessage({ title: 'trouble' }), characters)
     expect(part?.text).toContain('🔥 CRITICAL pve3 is down\nfired')
   })
 
   it('a post without alerts still names the sender', () => {
-    expect(textParts(sampleMessage({ alerts: [], title: 'a test' }), characters)).toEqual([
+    expect(splitIntoTextParts(sampleMessage({ alerts: [], title: 'a test' }), characters)).toEqual([
       { title: '🔥 CRITICAL a test', text: '— watchdog', first: 0, next: 0, alerts: [] },
     ])
   })
 
   it('alerts are shortened rather than spread over many posts', () => {
     const long = 'x'.repeat(5000)
-    expect(textParts(many(1, long), characters)).toHaveLength(1)
-    expect(textParts(many(5, long), characters).length).toBeLessThanOrEqual(3)
-    const parts = textParts(many(50, long), characters)
+    expect(splitIntoTextParts(many(1, long), characters)).toHaveLength(1)
+    expect(splitIntoTextParts(many(5, long), characters).length).toBeLessThanOrEqual(3)
+    const parts = splitIntoTextParts(many(50, long), characters)
     expect(parts.length).toBeLessThanOrEqual(13)
     expect(parts[1]?.title).toMatch(/^🔥 CRITICAL 50 alerts \(\d+–\d+ of 50\)$/)
     expect(
@@ -67,7 +67,7 @@ describe('text parts', () => {
   })
 
   it('an alert is not split across posts', () => {
-    const parts = textParts(many(12, ''), characters)
+    const parts = splitIntoTextParts(many(12, ''), characters)
     expect(parts.length).toBeGreaterThan(1)
     expect(parts.flatMap(({ text }) => text.match(/Runbook: \S+/g) ?? [])).toHaveLength(12)
   })
@@ -78,7 +78,7 @@ describe('text parts', () => {
   ])('posts respect the limits and keep all alerts in order, measured in %s', (_, limits) => {
     fc.assert(
       fc.property(hostileMessage, (message) => {
-        const parts = textParts(message, limits)
+        const parts = splitIntoTextParts(message, limits)
         for (const { title, text } of parts) {
           expect(limits.size(title)).toBeLessThanOrEqual(limits.maxTitle)
           expect(limits.size(text)).toBeLessThanOrEqual(limits.maxText)
@@ -102,8 +102,9 @@ describe('text parts', () => {
   it('splitting resumes where an earlier attempt ended', () => {
     fc.assert(
       fc.property(hostileMessage, (message) => {
-        const [first, ...rest] = textParts(message, characters)
-        if (first !== undefined && rest.length > 0) expect(textParts(message, characters, first.next)).toEqual(rest)
+        const [first, ...rest] = splitIntoTextParts(message, characters)
+        if (first !== undefined && rest.length > 0)
+          expect(splitIntoTextParts(message, characters, first.next)).toEqual(rest)
       }),
       { numRuns: 100, interruptAfterTimeLimit: 30_000 },
     )

@@ -19,11 +19,11 @@ export function parseSecretUrl(secret: string): URL | undefined {
 export const INVALID_URL_MESSAGE = 'the secret is not a URL that begins with https:// or http://'
 
 /** Returns a copy of the URL with escaped segments appended to its path. The query is kept. */
-export function appendPath(url: URL, ...parts: readonly string[]): URL {
-  const longer = new URL(url)
-  const path = longer.pathname.replace(/\/+$/, '')
-  longer.pathname = [path, ...parts.map(encodeURIComponent)].join('/')
-  return longer
+export function appendPath(url: URL, ...segments: readonly string[]): URL {
+  const result = new URL(url)
+  const path = result.pathname.replace(/\/+$/, '')
+  result.pathname = [path, ...segments.map(encodeURIComponent)].join('/')
+  return result
 }
 
 export type HttpCaller = (call: HttpCall) => Promise<HttpResponse | HttpFailure>
@@ -35,7 +35,7 @@ export async function loadHttpCall(): Promise<HttpCaller> {
 }
 
 /** The stable codes for a failed heartbeat. They are also used as metric labels. */
-export const HEARTBEAT_FAILURES = [
+export const HEARTBEAT_FAILURE_CODES = [
   'unreachable',
   'timeout',
   'tls',
@@ -50,7 +50,7 @@ export const HEARTBEAT_FAILURES = [
   'rejected',
   'server-error',
 ] as const
-export type HeartbeatFailureCode = (typeof HEARTBEAT_FAILURES)[number]
+export type HeartbeatFailureCode = (typeof HEARTBEAT_FAILURE_CODES)[number]
 
 type HeartbeatFailure = Extract<HeartbeatOutcome, { ok: false }>
 
@@ -75,15 +75,15 @@ export function noResponseFailure({ code, sentence }: HttpFailure): HeartbeatFai
  */
 export function outcomeFromStatus({ status, retryAfterMs }: HttpResponse): HeartbeatOutcome {
   if (status >= 200 && status < 300) return HEARTBEAT_ACCEPTED
-  const said = `the server returned HTTP ${status}`
+  const message = `the server returned HTTP ${status}`
   if (status >= 300 && status < 400) {
-    return heartbeatFailure('rejected', `${said}; redirects are not followed, so configure the final URL`)
+    return heartbeatFailure('rejected', `${message}; redirects are not followed, so configure the final URL`)
   }
-  if (status === 401 || status === 403) return heartbeatFailure('credentials-refused', `${said}: access was denied`)
-  if (status === 404 || status === 410) return heartbeatFailure('not-found', `${said}: the address was not found`)
-  if (status === 429) return heartbeatFailure('rate-limited', `${said}: too many requests`, retryAfterMs)
-  if (status >= 500) return heartbeatFailure('server-error', said, retryAfterMs)
-  return heartbeatFailure('rejected', said)
+  if (status === 401 || status === 403) return heartbeatFailure('credentials-refused', `${message}: access was denied`)
+  if (status === 404 || status === 410) return heartbeatFailure('not-found', `${message}: the address was not found`)
+  if (status === 429) return heartbeatFailure('rate-limited', `${message}: too many requests`, retryAfterMs)
+  if (status >= 500) return heartbeatFailure('server-error', message, retryAfterMs)
+  return heartbeatFailure('rejected', message)
 }
 
 /** Runs `call` and turns an unreadable secret into a failed outcome whose message does not reveal the secret. */

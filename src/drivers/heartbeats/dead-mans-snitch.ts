@@ -1,7 +1,7 @@
 import { z } from 'zod'
 import { secret } from '../../config/values.ts'
 import type { HeartbeatDriver, HeartbeatOutcome, HeartbeatReport, HeartbeatSender } from '../../ports/heartbeat.ts'
-import type { SettingsOf } from '../../ports/settings.ts'
+import type { InferSettings } from '../../ports/settings.ts'
 import {
   appendPath,
   catchMissingSecret,
@@ -13,7 +13,7 @@ import {
   outcomeFromStatus,
   parseSecretUrl,
 } from './call.ts'
-import { reportLine, truncateUtf8 } from './report-text.ts'
+import { formatHeartbeatLine, truncateUtf8 } from './report-text.ts'
 
 /** The configuration of a `dead-mans-snitch` heartbeat. */
 export const schema = z.strictObject({
@@ -27,7 +27,7 @@ export const schema = z.strictObject({
   ...httpSettings(),
 })
 
-type DeadMansSnitchSettings = SettingsOf<typeof schema>
+type DeadMansSnitchSettings = InferSettings<typeof schema>
 
 export const deadMansSnitchDriver = {
   type: 'dead-mans-snitch',
@@ -61,19 +61,19 @@ class DeadMansSnitch implements HeartbeatSender {
       if (server === undefined)
         return heartbeatFailure('bad-address', 'the configured URL does not begin with https:// or http://')
       const url = appendPath(server, token.reveal())
-      url.searchParams.set('m', truncateUtf8(reportLine(report), MAX_MESSAGE_BYTES))
+      url.searchParams.set('m', truncateUtf8(formatHeartbeatLine(report), MAX_MESSAGE_BYTES))
       url.searchParams.set('s', report.well ? '0' : '1')
-      const answer = await this.#call({
+      const response = await this.#call({
         url: url.href,
         timeoutMs: timeout,
         signal,
         tls,
       })
-      if (!answer.ok) return noResponseFailure(answer)
-      if (answer.status === 404) {
+      if (!response.ok) return noResponseFailure(response)
+      if (response.status === 404) {
         return heartbeatFailure('not-found', "Dead Man's Snitch has no snitch with this token (404): check the token")
       }
-      return outcomeFromStatus(answer)
+      return outcomeFromStatus(response)
     })
   }
 }

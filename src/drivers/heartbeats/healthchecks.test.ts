@@ -26,7 +26,7 @@ async function open(options: Partial<HealthchecksOptions> = {}): Promise<void> {
   manners = new HealthchecksEmulator({
     pingKey: KEY,
     bodyLimit: 10_000,
-    saysOkAnyway: false,
+    returnsOkOnError: false,
     nowMs: () => nowMs,
     ...options,
   })
@@ -71,13 +71,13 @@ describe('a check', () => {
   test('a ping finishes a Healthchecks run that any process started', async () => {
     const outside = await byUuid()
     expect(await outside.start?.(HEALTHY, never)).toEqual({ ok: true })
-    expect(check).toMatchObject({ status: 'new', startedRun: '' })
+    expect(check).toMatchObject({ status: 'new', activeRunId: '' })
     await outside.beat(HEALTHY, never)
-    expect(check.startedRun).toBeUndefined()
+    expect(check.activeRunId).toBeUndefined()
     // An older version started this run and was then killed.
-    check.startedRun = RUN
+    check.activeRunId = RUN
     await outside.beat(HEALTHY, never)
-    expect(check.startedRun).toBeUndefined()
+    expect(check.activeRunId).toBeUndefined()
   })
 
   test('a check is pinged by its slug and created on the first ping if configured', async () => {
@@ -148,8 +148,8 @@ describe('rejected pings', () => {
     [true, '200'],
   ])(
     'a ping that does not count is reported with a remedy (server responds OK anyway: %s)',
-    async (saysOkAnyway, status) => {
-      await reopen({ saysOkAnyway })
+    async (returnsOkOnError, status) => {
+      await reopen({ returnsOkOnError })
       expect(await (await byUuid(unknown)).beat(HEALTHY, never)).toEqual({
         ok: false,
         code: 'not-found',

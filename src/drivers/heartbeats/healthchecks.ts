@@ -2,7 +2,7 @@ import { z } from 'zod'
 import { secret } from '../../config/values.ts'
 import type { HttpResponse } from '../../io/http-client/call.ts'
 import type { HeartbeatDriver, HeartbeatOutcome, HeartbeatReport, HeartbeatSender } from '../../ports/heartbeat.ts'
-import type { SettingsOf } from '../../ports/settings.ts'
+import type { InferSettings } from '../../ports/settings.ts'
 import {
   appendPath,
   catchMissingSecret,
@@ -16,7 +16,7 @@ import {
   outcomeFromStatus,
   parseSecretUrl,
 } from './call.ts'
-import { reportText, truncateUtf8 } from './report-text.ts'
+import { formatHeartbeatText, truncateUtf8 } from './report-text.ts'
 
 /** The configuration of a `healthchecks` heartbeat. */
 export const schema = z
@@ -51,7 +51,7 @@ export const schema = z
     error: 'pingKey and slug must be set together',
   })
 
-type HealthchecksSettings = SettingsOf<typeof schema>
+type HealthchecksSettings = InferSettings<typeof schema>
 
 /** The heartbeat driver for hosted and self-hosted Healthchecks. */
 export const healthchecksDriver = {
@@ -86,7 +86,7 @@ export class Healthchecks implements HeartbeatSender {
   }
 
   beat(report: HeartbeatReport, signal: AbortSignal): Promise<HeartbeatOutcome> {
-    return this.#ping(report.well ? [] : ['fail'], reportText(report), signal)
+    return this.#ping(report.well ? [] : ['fail'], formatHeartbeatText(report), signal)
   }
 
   start(report: HeartbeatReport, signal: AbortSignal): Promise<HeartbeatOutcome> {
@@ -95,10 +95,10 @@ export class Healthchecks implements HeartbeatSender {
 
   #ping(action: readonly string[], body: string, signal: AbortSignal): Promise<HeartbeatOutcome> {
     return catchMissingSecret(async () => {
-      const check = this.#pingUrl()
-      if (check === undefined) return heartbeatFailure('bad-address', INVALID_URL_MESSAGE)
-      const url = appendPath(check, ...action)
-      const answer = await this.#call({
+      const checkUrl = this.#pingUrl()
+      if (checkUrl === undefined) return heartbeatFailure('bad-address', INVALID_URL_MESSAGE)
+      const url = appendPath(checkUrl, ...action)
+      const response = await this.#call({
         url: url.href,
         body: truncateUtf8(body, this.#bodyLimit),
         headers: { 'content-type': 'text/plain; charset=utf-8' },
@@ -106,9 +106,9 @@ export class Healthchecks implements HeartbeatSender {
         signal,
         tls: this.#settings.tls,
       })
-      if (!answer.ok) return noResponseFailure(answer)
-      this.#updateBodyLimit(answer)
-      return this.#classifyResponse(answer)
+      if (!response.ok) return noResponseFailure(response)
+      this.#updateBodyLimit(response)
+      return this.#classifyResponse(response)
     })
   }
 
@@ -116,9 +116,9 @@ export class Healthchecks implements HeartbeatSender {
     const { url, pingKey, slug = '', base, create } = this.#settings
     const address = parseSecretUrl(url?.reveal() ?? base)
     if (address === undefined) return undefined
-    const check = pingKey === undefined ? address : appendPath(address, pingKey.reveal(), slug)
-    if (create) check.searchParams.set('create', '1')
-    return check
+    const checkUrl = pingKey === undefined ? address : appendPath(address, pingKey.reveal(), slug)
+    if (create) checkUrl.searchParams.set('create', '1')
+    return checkUrl
   }
 
   #updateBodyLimit({ headers }: HttpResponse): void {
@@ -126,13 +126,13 @@ export class Healthchecks implements HeartbeatSender {
     if (Number.isInteger(limit) && limit >= 0) this.#bodyLimit = Math.min(limit, MAX_BODY_LIMIT)
   }
 
-  #classifyResponse(answer: HttpResponse): HeartbeatOutcome {
-    const { status, text, retryAfterMs } = answer
+  #classifyResponse(response: HttpResponse): HeartbeatOutcome {
+    const { status, text, retryAfterMs } = response
     // Older servers respond with 200 and `OK (not found)` or `OK (rate limited)`, although the ping did not count.
-    const words = status === 200 ? text.slice(0, 100) : ''
-    if (status === 404 || /\(not found\)/i.test(words))
+    const excerpt = status === 200 ? text.slice(0, 100) : ''
+    if (status === 404 || /\(not found\)/i.test(excerpt))
       return heartbeatFailure('not-found', this.#notFoundMessage(status))
-    if (status === 429 || /\(rate limited\)/i.test(words)) {
+    if (status === 429 || /\(rate limited\)/i.test(excerpt)) {
       return heartbeatFailure(
         'rate-limited',
         'Healthchecks accepts at most 5 pings per minute for each check',
@@ -158,16 +158,16 @@ export class Healthchecks implements HeartbeatSender {
         `the response (HTTP ${status}) is not from Healthchecks: check the ping URL`,
       )
     }
-    return status === 201 ? HEARTBEAT_ACCEPTED : outcomeFromStatus(answer)
+    return status === 201 ? HEARTBEAT_ACCEPTED : outcomeFromStatus(response)
   }
 
   #notFoundMessage(status: number): string {
-    const what =
+    const problem =
       this.#settings.slug === undefined ? 'no check with this address' : 'no check with this ping key and slug'
     const remedy =
       this.#settings.slug === undefined || this.#settings.create
         ? 'copy the check’s ping URL again'
         : 'create the check, or set `create: true`'
-    return `Healthchecks has ${what} (${status}): ${remedy}`
+    return `Healthchecks has ${problem} (${status}): ${remedy}`
   }
 }

@@ -5,7 +5,7 @@ import { z } from 'zod'
 import { InMemorySecret, Secret } from '../../config/secret.ts'
 import { type ChannelMode, ChannelServer } from '../../lab/servers/channels/channel-server.ts'
 import type { HeartbeatDriver, HeartbeatReport } from '../../ports/heartbeat.ts'
-import { HEARTBEAT_FAILURES } from './call.ts'
+import { HEARTBEAT_FAILURE_CODES } from './call.ts'
 import { deadMansSnitchDriver } from './dead-mans-snitch.ts'
 import { healthchecksDriver } from './healthchecks.ts'
 import { uptimeKumaDriver } from './uptime-kuma.ts'
@@ -24,7 +24,7 @@ beforeAll(async () => {
     headers: { location: `/${SECRET}`, 'content-type': 'application/json' },
     body: JSON.stringify({ ok: false, msg: `${path} ${query} ${JSON.stringify(headers)}` }),
   })
-  server = await ChannelServer.open({ name: 'echo', reply, rateLimited: reply })
+  server = await ChannelServer.open({ name: 'echo', reply, rateLimitReply: reply })
 })
 afterAll(() => server.stop())
 
@@ -45,7 +45,7 @@ async function outcomeOf(driver: HeartbeatDriver, settings: Record<string, unkno
 
 function expectNoSecret(outcome: unknown): void {
   expect(outcome).toMatchObject({ ok: false, code: expect.any(String), sentence: expect.any(String) })
-  expect(HEARTBEAT_FAILURES).toContain((outcome as { readonly code: string }).code)
+  expect(HEARTBEAT_FAILURE_CODES).toContain((outcome as { readonly code: string }).code)
   expect(JSON.stringify(outcome)).not.toContain('hunter2')
 }
 

@@ -63,7 +63,7 @@ test('a response that is not from Uptime Kuma is a failure', async () => {
 test('an Uptime Kuma response with ok: false is a failure', async () => {
   const refusing = { status: 200, body: '{"ok":false,"msg":"database is locked"}' }
   await server.stop()
-  server = await ChannelServer.open({ name: 'kuma', reply: () => refusing, rateLimited: () => refusing })
+  server = await ChannelServer.open({ name: 'kuma', reply: () => refusing, rateLimitReply: () => refusing })
   expect(await (await kuma()).beat(HEALTHY, never)).toEqual({
     ok: false,
     code: 'rejected',

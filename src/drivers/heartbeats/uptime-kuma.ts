@@ -3,7 +3,7 @@ import { secret } from '../../config/values.ts'
 import { parseJsonObject } from '../../core/json.ts'
 import type { HttpResponse } from '../../io/http-client/call.ts'
 import type { HeartbeatDriver, HeartbeatOutcome, HeartbeatReport, HeartbeatSender } from '../../ports/heartbeat.ts'
-import type { SettingsOf } from '../../ports/settings.ts'
+import type { InferSettings } from '../../ports/settings.ts'
 import {
   catchMissingSecret,
   HEARTBEAT_ACCEPTED,
@@ -16,7 +16,7 @@ import {
   outcomeFromStatus,
   parseSecretUrl,
 } from './call.ts'
-import { reportLine, truncateUtf8 } from './report-text.ts'
+import { formatHeartbeatLine, truncateUtf8 } from './report-text.ts'
 
 /** The configuration of an `uptime-kuma` heartbeat. */
 export const schema = z.strictObject({
@@ -26,7 +26,7 @@ export const schema = z.strictObject({
   ...httpSettings(),
 })
 
-type UptimeKumaSettings = SettingsOf<typeof schema>
+type UptimeKumaSettings = InferSettings<typeof schema>
 
 /**
  * The heartbeat driver for an Uptime Kuma Push monitor. The monitor goes down one second after its heartbeat interval
@@ -36,7 +36,7 @@ type UptimeKumaSettings = SettingsOf<typeof schema>
 export const uptimeKumaDriver = {
   type: 'uptime-kuma',
   schema,
-  callsAPeriod: 3,
+  heartbeatsPerPeriod: 3,
   maxPerMinute: 30,
   create: async (name, settings) => new UptimeKuma(name, settings, await loadHttpCall()),
 } satisfies HeartbeatDriver<UptimeKumaSettings>
@@ -68,38 +68,38 @@ class UptimeKuma implements HeartbeatSender {
       if (url === undefined) return heartbeatFailure('bad-address', INVALID_URL_MESSAGE)
       // The URL that Kuma displays already contains these parameters, so they are overwritten.
       url.searchParams.set('status', report.well ? 'up' : 'down')
-      url.searchParams.set('msg', truncateUtf8(reportLine(report), MAX_MESSAGE_BYTES))
+      url.searchParams.set('msg', truncateUtf8(formatHeartbeatLine(report), MAX_MESSAGE_BYTES))
       url.searchParams.set('ping', this.#lastDurationMs === undefined ? '' : String(Math.round(this.#lastDurationMs)))
-      const begunMs = performance.now()
-      const answer = await this.#call({
+      const startedMs = performance.now()
+      const response = await this.#call({
         url: url.href,
         timeoutMs: this.#settings.timeout,
         signal,
         tls: this.#settings.tls,
       })
-      if (!answer.ok) return noResponseFailure(answer)
-      this.#lastDurationMs = performance.now() - begunMs
-      return classifyPushResponse(answer)
+      if (!response.ok) return noResponseFailure(response)
+      this.#lastDurationMs = performance.now() - startedMs
+      return classifyPushResponse(response)
     })
   }
 }
 
-function classifyPushResponse(answer: HttpResponse): HeartbeatOutcome {
-  const { status, text } = answer
-  const said = parsePushResponse(text)
+function classifyPushResponse(response: HttpResponse): HeartbeatOutcome {
+  const { status, text } = response
+  const body = parsePushResponse(text)
   // Depending on its version, Kuma sends this error with status 404, 500 or 200.
-  if (status === 404 || (said?.ok === false && /not found or not active/i.test(said.msg))) {
+  if (status === 404 || (body?.ok === false && /not found or not active/i.test(body.msg))) {
     const sentence = `Uptime Kuma has no active Push monitor with this URL (${status}): check whether it is paused or deleted`
     return heartbeatFailure('not-found', sentence)
   }
-  if (status < 200 || status >= 300) return outcomeFromStatus(answer)
-  if (said === undefined) {
+  if (status < 200 || status >= 300) return outcomeFromStatus(response)
+  if (body === undefined) {
     return heartbeatFailure(
       'malformed-answer',
       `the response (HTTP ${status}) is not from Uptime Kuma: check that the URL belongs to a Push monitor`,
     )
   }
-  return said.ok ? HEARTBEAT_ACCEPTED : heartbeatFailure('rejected', 'Uptime Kuma rejected the heartbeat (ok: false)')
+  return body.ok ? HEARTBEAT_ACCEPTED : heartbeatFailure('rejected', 'Uptime Kuma rejected the heartbeat (ok: false)')
 }
 
 function parsePushResponse(text: string): { readonly ok: boolean; readonly msg: string } | undefined {

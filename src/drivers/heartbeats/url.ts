@@ -1,7 +1,7 @@
 import { z } from 'zod'
 import { secret } from '../../config/values.ts'
 import type { HeartbeatDriver, HeartbeatOutcome, HeartbeatReport, HeartbeatSender } from '../../ports/heartbeat.ts'
-import type { SettingsOf } from '../../ports/settings.ts'
+import type { InferSettings } from '../../ports/settings.ts'
 import {
   catchMissingSecret,
   type HttpCaller,
@@ -13,7 +13,7 @@ import {
   outcomeFromStatus,
   parseSecretUrl,
 } from './call.ts'
-import { reportText, truncateUtf8 } from './report-text.ts'
+import { formatHeartbeatText, truncateUtf8 } from './report-text.ts'
 
 /** The configuration of a `url` heartbeat. */
 export const schema = z.strictObject({
@@ -37,7 +37,7 @@ export const schema = z.strictObject({
   ...httpSettings(),
 })
 
-type UrlSettings = SettingsOf<typeof schema>
+type UrlSettings = InferSettings<typeof schema>
 
 /** The heartbeat driver for an arbitrary URL. */
 export const urlDriver = {
@@ -69,19 +69,19 @@ class UrlHeartbeat implements HeartbeatSender {
       const address = parseSecretUrl(secret.reveal())
       if (address === undefined) return heartbeatFailure('bad-address', INVALID_URL_MESSAGE)
       const hasBody = method === 'POST' || method === 'PUT'
-      const answer = await this.#call({
+      const response = await this.#call({
         url: address.href,
         method,
         headers: {
           ...(hasBody ? { 'content-type': 'text/plain; charset=utf-8' } : {}),
           ...(token === undefined ? {} : { authorization: `Bearer ${token.reveal()}` }),
         },
-        ...(hasBody ? { body: truncateUtf8(reportText(report), MAX_BODY_BYTES) } : {}),
+        ...(hasBody ? { body: truncateUtf8(formatHeartbeatText(report), MAX_BODY_BYTES) } : {}),
         timeoutMs: timeout,
         signal,
         tls,
       })
-      return answer.ok ? outcomeFromStatus(answer) : noResponseFailure(answer)
+      return response.ok ? outcomeFromStatus(response) : noResponseFailure(response)
     })
   }
 }

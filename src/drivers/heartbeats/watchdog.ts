@@ -1,7 +1,7 @@
 import { z } from 'zod'
 import { entryName, secret } from '../../config/values.ts'
 import type { HeartbeatDriver, HeartbeatOutcome, HeartbeatReport, HeartbeatSender } from '../../ports/heartbeat.ts'
-import type { SettingsOf } from '../../ports/settings.ts'
+import type { InferSettings } from '../../ports/settings.ts'
 import {
   appendPath,
   catchMissingSecret,
@@ -34,7 +34,7 @@ export const schema = z.strictObject({
   ...httpSettings(),
 })
 
-type WatchdogSettings = SettingsOf<typeof schema>
+type WatchdogSettings = InferSettings<typeof schema>
 
 /** The heartbeat driver for another proxmox-watchdog instance. */
 export const watchdogDriver = {
@@ -68,7 +68,7 @@ class WatchdogHeartbeat implements HeartbeatSender {
       const server = parseSecretUrl(url)
       if (server === undefined)
         return heartbeatFailure('bad-address', 'the other watchdog’s URL does not begin with https:// or http://')
-      const answer = await this.#call({
+      const response = await this.#call({
         url: appendPath(server, 'heartbeats', expectedAs).href,
         body: JSON.stringify({
           status: report.well ? 'well' : 'ill',
@@ -80,14 +80,14 @@ class WatchdogHeartbeat implements HeartbeatSender {
         signal,
         tls,
       })
-      if (!answer.ok) return noResponseFailure(answer)
-      if (answer.status === 404) {
+      if (!response.ok) return noResponseFailure(response)
+      if (response.status === 404) {
         return heartbeatFailure(
           'not-found',
           `the other watchdog does not expect a heartbeat named ${expectedAs} (404): add this name to its deadman.expect`,
         )
       }
-      return outcomeFromStatus(answer)
+      return outcomeFromStatus(response)
     })
   }
 }

@@ -5,7 +5,7 @@ import { type HttpCall, type HttpResponse, httpCall } from '../../io/http-client
 import type { DeviceOutcome } from '../../ports/power-device.ts'
 import { type DeviceCall, failed } from './verified-device.ts'
 
-export function originOf(address: string, port: number, scheme: 'http' | 'https' = 'http'): string {
+export function formatOrigin(address: string, port: number, scheme: 'http' | 'https' = 'http'): string {
   return `${scheme}://${isIPv6(address) ? `[${address}]` : address}:${port}`
 }
 
@@ -17,10 +17,10 @@ export function basicAuthorization(username: string, password: string): string {
  * Sends one request to a device and returns the response with any status. Only a switching call can have taken effect.
  */
 export async function httpRequest(request: HttpCall, call: DeviceCall): Promise<DeviceOutcome<HttpResponse>> {
-  const answer = await httpCall({ ...request, ...call })
-  if (answer.ok) return { ok: true, value: answer }
-  const code = answer.code === 'tls' ? 'unreachable' : answer.code
-  return failed(code, answer.sentence, answer.mayHaveArrived && call.mayLeave !== undefined)
+  const response = await httpCall({ ...request, ...call })
+  if (response.ok) return { ok: true, value: response }
+  const code = response.code === 'tls' ? 'unreachable' : response.code
+  return failed(code, response.sentence, response.mayHaveArrived && call.canSend !== undefined)
 }
 
 /** Returns the port that a response redirects to, or undefined if it is not a redirect to HTTPS. */
@@ -30,30 +30,30 @@ export function httpsRedirectPort({ status, headers }: HttpResponse): number | u
 }
 
 /**
- * Parses a 2xx response as JSON of the given shape. `loginRefused` is the error text for a 401 or 403. The body of an
+ * Parses a 2xx response as JSON of the given shape. `authErrorMessage` is the error text for a 401 or 403. The body of an
  * error response is never quoted, because it may echo a secret from the request.
  */
 export function parseJsonResponse<T>(
-  answer: DeviceOutcome<HttpResponse>,
-  shape: z.ZodType<T>,
+  response: DeviceOutcome<HttpResponse>,
+  schema: z.ZodType<T>,
   call: DeviceCall,
-  loginRefused: string,
+  authErrorMessage: string,
 ): DeviceOutcome<T> {
-  if (!answer.ok) return answer
-  const { status, text } = answer.value
-  const switches = call.mayLeave !== undefined
-  if (status === 401 || status === 403) return failed('credentials-refused', loginRefused)
+  if (!response.ok) return response
+  const { status, text } = response.value
+  const isSwitching = call.canSend !== undefined
+  if (status === 401 || status === 403) return failed('credentials-refused', authErrorMessage)
   if (status >= 502 && status <= 504)
-    return failed('unreachable', `the device is unavailable (HTTP ${status})`, switches)
+    return failed('unreachable', `the device is unavailable (HTTP ${status})`, isSwitching)
   if (status >= 300) {
     const redirect =
-      httpsRedirectPort(answer.value) === undefined
+      httpsRedirectPort(response.value) === undefined
         ? ' (a redirect)'
         : ' (a redirect to HTTPS): use HTTPS in the configuration'
     const hint = status === 404 ? '; check the address and the driver' : status < 400 ? redirect : ''
-    return failed('refused', `the device returned HTTP ${status}${hint}`, switches)
+    return failed('refused', `the device returned HTTP ${status}${hint}`, isSwitching)
   }
-  const parsed = shape.safeParse(parseJson(text))
+  const parsed = schema.safeParse(parseJson(text))
   if (parsed.success) return { ok: true, value: parsed.data }
-  return failed('malformed-answer', 'the response is not valid for this kind of device', switches)
+  return failed('malformed-answer', 'the response is not valid for this kind of device', isSwitching)
 }

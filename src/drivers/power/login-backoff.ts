@@ -5,8 +5,8 @@ import { hash } from 'node:crypto'
  * on.
  */
 const LOGINS_BEFORE_BACKOFF = 3
-const FIRST_PAUSE_MS = 60_000
-const MAX_PAUSE_MS = 900_000
+const INITIAL_BACKOFF_MS = 60_000
+const MAX_BACKOFF_MS = 900_000
 
 /**
  * Delays logins with credentials that a device has rejected. After too many failures, devices lock the account even for
@@ -22,18 +22,18 @@ export class LoginBackoff {
 
   /** Returns why these credentials must not be tried now, or undefined if they may be. */
   holds(credentials: string): string | undefined {
-    const refused = this.#lastRejection
-    if (refused?.digest !== hash('sha256', credentials) || refused.count < LOGINS_BEFORE_BACKOFF) return undefined
-    const pauseMs = Math.min(MAX_PAUSE_MS, FIRST_PAUSE_MS * 2 ** (refused.count - LOGINS_BEFORE_BACKOFF))
-    const minutes = Math.ceil((refused.atMonoMs + pauseMs - this.#monoMs()) / 60_000)
+    const rejection = this.#lastRejection
+    if (rejection?.digest !== hash('sha256', credentials) || rejection.count < LOGINS_BEFORE_BACKOFF) return undefined
+    const backoffMs = Math.min(MAX_BACKOFF_MS, INITIAL_BACKOFF_MS * 2 ** (rejection.count - LOGINS_BEFORE_BACKOFF))
+    const minutes = Math.ceil((rejection.atMonoMs + backoffMs - this.#monoMs()) / 60_000)
     if (minutes <= 0) return undefined
-    return `the device has rejected the username and password ${refused.count} times. To avoid a lockout, the next login attempt will be in ${minutes} min, or as soon as the credentials change`
+    return `the device has rejected the username and password ${rejection.count} times. To avoid a lockout, the next login attempt will be in ${minutes} min, or as soon as the credentials change`
   }
 
   refused(credentials: string): void {
     const digest = hash('sha256', credentials)
-    const before = this.#lastRejection?.digest === digest ? this.#lastRejection.count : 0
-    this.#lastRejection = { digest, count: before + 1, atMonoMs: this.#monoMs() }
+    const previousCount = this.#lastRejection?.digest === digest ? this.#lastRejection.count : 0
+    this.#lastRejection = { digest, count: previousCount + 1, atMonoMs: this.#monoMs() }
   }
 
   accepted(): void {

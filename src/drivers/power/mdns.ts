@@ -28,9 +28,9 @@ export function searchMdns(
     bindAddress,
     address: mdns.address,
     waitMs,
-    questions: [{ port: mdns.port, datagram: buildQuery(service) }],
+    queries: [{ port: mdns.port, datagram: buildQuery(service) }],
     read: (datagram, from) =>
-      readAnnouncements(datagram, service, from.address).flatMap((announcement) => {
+      parseAnnouncements(datagram, service, from.address).flatMap((announcement) => {
         const device = recognise(announcement)
         return device === undefined ? [] : [{ address: announcement.address, port: announcement.port, ...device }]
       }),
@@ -45,22 +45,22 @@ function buildQuery(service: string): Buffer {
 }
 
 /** Parses the service instances in a response. A malformed datagram yields none. */
-export function readAnnouncements(datagram: Buffer, service: string, sender: string): Announcement[] {
+export function parseAnnouncements(datagram: Buffer, service: string, sender: string): Announcement[] {
   try {
     const records = readRecords(datagram)
-    const all = (type: number, name: string) =>
-      records.filter((one) => one.type === type && one.name === name.toLowerCase())
-    return all(RECORD_TYPES.ptr, service).map(({ at }) => {
+    const findRecords = (type: number, name: string) =>
+      records.filter((record) => record.type === type && record.name === name.toLowerCase())
+    return findRecords(RECORD_TYPES.ptr, service).map(({ at }) => {
       const { name } = readName(datagram, at)
-      const [srv] = all(RECORD_TYPES.srv, name)
-      const own = srv === undefined ? [] : all(RECORD_TYPES.a, readName(datagram, srv.at + 6).name)
-      const addresses = own.filter(({ data }) => data.length === 4).map(({ data }) => data.join('.'))
+      const [srv] = findRecords(RECORD_TYPES.srv, name)
+      const addressRecords = srv === undefined ? [] : findRecords(RECORD_TYPES.a, readName(datagram, srv.at + 6).name)
+      const addresses = addressRecords.filter(({ data }) => data.length === 4).map(({ data }) => data.join('.'))
       return {
         instance: sanitizeDeviceText(name.slice(0, -service.length - 1)) ?? '',
         // The announced address is preferred, because behind an mDNS reflector the sender is the router.
         address: addresses.includes(sender) ? sender : (addresses[0] ?? sender),
         port: srv?.data.readUInt16BE(4),
-        txt: new Map(all(RECORD_TYPES.txt, name).flatMap(({ data }) => parseTxtRecord(data))),
+        txt: new Map(findRecords(RECORD_TYPES.txt, name).flatMap(({ data }) => parseTxtRecord(data))),
       }
     })
   } catch (error) {
@@ -73,36 +73,37 @@ type ResourceRecord = { readonly name: string; readonly type: number; readonly a
 
 /** Parses the resource records (RFC 1035, 4.1). It throws `RangeError` if the datagram is truncated. */
 function readRecords(datagram: Buffer): ResourceRecord[] {
-  let at = HEADER_BYTES
-  for (let left = datagram.readUInt16BE(4); left > 0; left -= 1) at = readName(datagram, at).end + 4
+  let offset = HEADER_BYTES
+  for (let remaining = datagram.readUInt16BE(4); remaining > 0; remaining -= 1)
+    offset = readName(datagram, offset).end + 4
   const count = datagram.readUInt16BE(6) + datagram.readUInt16BE(8) + datagram.readUInt16BE(10)
   const records: ResourceRecord[] = []
   while (records.length < count) {
-    const { name, end } = readName(datagram, at)
-    const from = end + 10
-    at = from + datagram.readUInt16BE(end + 8)
+    const { name, end } = readName(datagram, offset)
+    const dataStart = end + 10
+    offset = dataStart + datagram.readUInt16BE(end + 8)
     records.push({
       name: name.toLowerCase(),
       type: datagram.readUInt16BE(end),
-      at: from,
-      data: datagram.subarray(from, at),
+      at: dataStart,
+      data: datagram.subarray(dataStart, offset),
     })
   }
   return records
 }
 
-function readName(datagram: Buffer, from: number): { readonly name: string; readonly end: number } {
+function readName(datagram: Buffer, start: number): { readonly name: string; readonly end: number } {
   const labels: string[] = []
   let end: number | undefined
-  for (let at = from, parts = 0; parts < MAX_NAME_PARTS; parts += 1) {
-    const length = datagram.readUInt8(at)
-    if (length === 0) return { name: labels.join('.'), end: end ?? at + 1 }
+  for (let offset = start, parts = 0; parts < MAX_NAME_PARTS; parts += 1) {
+    const length = datagram.readUInt8(offset)
+    if (length === 0) return { name: labels.join('.'), end: end ?? offset + 1 }
     if (length >= 0xc0) {
-      end ??= at + 2
-      at = datagram.readUInt16BE(at) & 0x3fff
+      end ??= offset + 2
+      offset = datagram.readUInt16BE(offset) & 0x3fff
     } else {
-      labels.push(datagram.toString('utf8', at + 1, at + 1 + length))
-      at += 1 + length
+      labels.push(datagram.toString('utf8', offset + 1, offset + 1 + length))
+      offset += 1 + length
     }
   }
   throw new RangeError('unterminated DNS name')
@@ -110,8 +111,8 @@ function readName(datagram: Buffer, from: number): { readonly name: string; read
 
 function parseTxtRecord(data: Buffer): [string, string][] {
   const pairs: [string, string][] = []
-  for (let at = 0; at < data.length; at += 1 + data.readUInt8(at)) {
-    const [key = '', ...value] = data.toString('utf8', at + 1, at + 1 + data.readUInt8(at)).split('=')
+  for (let offset = 0; offset < data.length; offset += 1 + data.readUInt8(offset)) {
+    const [key = '', ...value] = data.toString('utf8', offset + 1, offset + 1 + data.readUInt8(offset)).split('=')
     pairs.push([key, sanitizeDeviceText(value.join('=')) ?? ''])
   }
   return pairs

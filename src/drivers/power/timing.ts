@@ -4,7 +4,7 @@ import { duration } from '../../config/values.ts'
 export type Timing = { readonly timeout: number; readonly verifyWithin: number }
 
 /** Returns the timing settings that all drivers based on `VerifiedDevice` share, with the given defaults. */
-export const timingSettings = (timeout = '5s', verifyWithin = '5s') => ({
+export const timingSchemaFields = (timeout = '5s', verifyWithin = '5s') => ({
   timeout: duration(100, 120_000).prefault(timeout).describe('The timeout for each response from the device.'),
   verifyWithin: duration(0, 300_000)
     .prefault(verifyWithin)
@@ -15,6 +15,6 @@ export const timingSettings = (timeout = '5s', verifyWithin = '5s') => ({
 export const callBudgetMs = ({ timeout, verifyWithin }: Timing): number => 4 * timeout + verifyWithin
 
 /** The extra time for an aborted call to finish and for a busy event loop to notice. */
-const MARGIN_MS = 1000
+const TIMEOUT_MARGIN_MS = 1000
 
-export const slowestCommandMs = (timing: Timing): number => callBudgetMs(timing) + MARGIN_MS
+export const slowestCommandMs = (timing: Timing): number => callBudgetMs(timing) + TIMEOUT_MARGIN_MS

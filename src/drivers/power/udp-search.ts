@@ -9,37 +9,37 @@ import { failed } from './verified-device.ts'
 const SEND_TIME_FRACTIONS = [0, 1 / 6, 1 / 3]
 const MAX_DEVICES = 1024
 
-export type UdpSearch<Found> = {
+export type UdpSearchOptions<Found> = {
   /** The name of the search target in error messages, such as `Kasa devices`. */
   readonly what: string
   /** The source address, which also selects the interface. */
   readonly bindAddress?: string
   /** The destination, which is a broadcast or multicast address or the address of one device. */
   readonly address: string
-  readonly questions: readonly { readonly port: number; readonly datagram: Uint8Array }[]
+  readonly queries: readonly { readonly port: number; readonly datagram: Uint8Array }[]
   readonly waitMs: number
   readonly signal?: AbortSignal
   /** Parses the devices in a response. `before` is the device already found at the sender's address, if any. */
-  read(datagram: Buffer, from: RemoteInfo, before: Found | undefined): readonly Found[]
+  read(datagram: Buffer, from: RemoteInfo, previous: Found | undefined): readonly Found[]
 }
 
 /** Searches a network and returns the devices that respond within `waitMs`, one per address. */
 export async function searchByUdp<Found extends { readonly address: string }>(
-  search: UdpSearch<Found>,
+  search: UdpSearchOptions<Found>,
 ): Promise<DeviceOutcome<readonly Found[]>> {
   const { address, bindAddress, waitMs, signal } = search
   const found = new Map<string, Found>()
-  const over = Promise.withResolvers<NodeJS.ErrnoException | undefined>()
-  const end = () => over.resolve(undefined)
-  const socket = createSocket('udp4').on('error', over.resolve)
+  const done = Promise.withResolvers<NodeJS.ErrnoException | undefined>()
+  const end = () => done.resolve(undefined)
+  const socket = createSocket('udp4').on('error', done.resolve)
   socket.on('message', (datagram, from) => {
     for (const device of search.read(datagram, from, found.get(from.address))) {
       if (found.size < MAX_DEVICES || found.has(device.address)) found.set(device.address, device)
     }
   })
-  const ask = () => {
-    for (const { port, datagram } of search.questions)
-      socket.send(datagram, port, address, (error) => error && over.resolve(error))
+  const sendQueries = () => {
+    for (const { port, datagram } of search.queries)
+      socket.send(datagram, port, address, (error) => error && done.resolve(error))
   }
   const timers = [setTimeout(end, waitMs)]
   if (signal?.aborted) end()
@@ -47,9 +47,9 @@ export async function searchByUdp<Found extends { readonly address: string }>(
   socket.bind({ port: 0, address: bindAddress }, () => {
     socket.setBroadcast(true)
     if (bindAddress !== undefined) socket.setMulticastInterface(bindAddress)
-    timers.push(...SEND_TIME_FRACTIONS.map((part) => setTimeout(ask, part * waitMs)))
+    timers.push(...SEND_TIME_FRACTIONS.map((fraction) => setTimeout(sendQueries, fraction * waitMs)))
   })
-  const error = await over.promise
+  const error = await done.promise
   for (const timer of timers) clearTimeout(timer)
   signal?.removeEventListener('abort', end)
   socket.close()

@@ -1,7 +1,7 @@
 import { setTimeout as sleep } from 'node:timers/promises'
 import { SecretMissing } from '../../config/secret.ts'
-import { durationText } from '../../core/phrase.ts'
-import { sanitizeLine } from '../../core/visible.ts'
+import { sanitizeLine } from '../../core/escape.ts'
+import { formatDurationText } from '../../core/format.ts'
 import {
   type DeviceErrorCode,
   type DeviceIdentity,
@@ -14,10 +14,10 @@ import {
 import { callBudgetMs, type Timing } from './timing.ts'
 
 /**
- * The context of one call to a device. For a switch command, the driver must call `mayLeave` just before it writes the
+ * The context of one call to a device. For a switch command, the driver must call `canSend` just before it writes the
  * first byte, and send nothing if that returns false.
  */
-export type DeviceCall = { readonly signal: AbortSignal; readonly mayLeave?: () => boolean }
+export type DeviceCall = { readonly signal: AbortSignal; readonly canSend?: () => boolean }
 
 export type SwitchCommand = {
   readonly outlet: string
@@ -25,7 +25,7 @@ export type SwitchCommand = {
   /**
    * The delay after which the device turns the outlet back on. It is set only for an OFF, after `arm` has succeeded.
    */
-  readonly onAfterSeconds?: number
+  readonly autoOnDelaySeconds?: number
 }
 
 /**
@@ -34,7 +34,7 @@ export type SwitchCommand = {
  */
 export interface DeviceProtocol {
   /** Reads from the device itself, never from a cache. If `outlet` is given, the other outlets may be omitted. */
-  look(call: DeviceCall, outlet?: string): Promise<DeviceOutcome<DeviceIdentity>>
+  inspect(call: DeviceCall, outlet?: string): Promise<DeviceOutcome<DeviceIdentity>>
   /** Sends the command once. A success means only that the device acknowledged it. */
   switch(command: SwitchCommand, call: DeviceCall): Promise<DeviceOutcome<void>>
   arm?(outlet: string, seconds: number, call: DeviceCall): Promise<DeviceOutcome<void>>
@@ -49,27 +49,27 @@ export type DeviceOptions = {
   readonly address: string
   readonly timing: Timing
   /** Whether a reading lists all outlets. The default is true. */
-  readonly listsAll?: boolean
+  readonly listsAllOutlets?: boolean
   /**
    * Whether reading the device is so slow that a power-off could miss its deadline. If so, the identity from the
    * preceding `identify` is trusted instead.
    */
-  readonly readsSlowly?: boolean
+  readonly hasSlowReads?: boolean
   /**
    * Whether a slow external program does the switching. Such a program only has to be started before the power-off
    * deadline. It then keeps running until it finishes, its own timeout expires or the host responds again.
    */
-  readonly switchesSlowly?: boolean
+  readonly hasSlowSwitching?: boolean
 }
 
 export const SUCCESS_OUTCOME: DeviceOutcome<void> = { ok: true, value: undefined }
 
-export function failed(code: DeviceErrorCode, sentence: string, mayHaveLanded = false): DeviceOutcome<never> {
-  return deviceFailure({ code, sentence, mayHaveLanded })
+export function failed(code: DeviceErrorCode, sentence: string, mayHaveTakenEffect = false): DeviceOutcome<never> {
+  return deviceFailure({ code, sentence, mayHaveTakenEffect })
 }
 
 const MAX_TEXT_CHARACTERS = 128
-const READ_BACK_PAUSE_MS = 400
+const READ_BACK_INTERVAL_MS = 400
 const NO_TIMER_FAILURE = failed('not-supported', 'the device has no built-in timer')
 
 /** Sanitizes text from a device into one short line. Returns undefined if the value is empty or not a string. */
@@ -85,7 +85,7 @@ export function sanitizeDeviceText(value: unknown): string | undefined {
 export class VerifiedDevice implements PowerDevice {
   readonly name: string
   readonly driver: string
-  readonly listsAll: boolean
+  readonly listsAllOutlets: boolean
   readonly #options: DeviceOptions
   readonly #protocol: DeviceProtocol
   readonly #activeCalls = new Set<AbortController>()
@@ -94,19 +94,19 @@ export class VerifiedDevice implements PowerDevice {
    */
   #deviceId: string | undefined
 
-  constructor(facts: DeviceOptions, protocol: DeviceProtocol) {
-    this.name = facts.name
-    this.driver = facts.driver
-    this.listsAll = facts.listsAll ?? true
-    this.#options = facts
+  constructor(options: DeviceOptions, protocol: DeviceProtocol) {
+    this.name = options.name
+    this.driver = options.driver
+    this.listsAllOutlets = options.listsAllOutlets ?? true
+    this.#options = options
     this.#protocol = protocol
   }
 
   identify(signal: AbortSignal): Promise<DeviceOutcome<DeviceIdentity>> {
     return this.#call('identifying the device', signal, async (call) => {
-      const seen = await this.#readWithRetry(call)
-      if (seen.ok) this.#deviceId = seen.value.deviceId
-      return seen
+      const identity = await this.#readWithRetry(call)
+      if (identity.ok) this.#deviceId = identity.value.deviceId
+      return identity
     })
   }
 
@@ -115,36 +115,38 @@ export class VerifiedDevice implements PowerDevice {
   }
 
   read(outlet: string, signal: AbortSignal): Promise<DeviceOutcome<OutletReading>> {
-    return this.#call(`reading ${outletName(outlet)}`, signal, (call) => this.#read(outlet, call))
+    return this.#call(`reading ${formatOutletName(outlet)}`, signal, (call) => this.#read(outlet, call))
   }
 
   turnOff(
     outlet: string,
     signal: AbortSignal,
     withinMs = OFF_SEND_DEADLINE_MS,
-    onAfterSeconds?: number,
+    autoOnDelaySeconds?: number,
   ): Promise<DeviceOutcome<OutletReading>> {
-    const command = { outlet, state: 'off', onAfterSeconds } as const
+    const command = { outlet, state: 'off', autoOnDelaySeconds } as const
     // The deadline is also compared with the clock, because a suspended process can resume before its timers fire.
-    const endMs = performance.now() + withinMs
-    const mayLeave = () => performance.now() < endMs
-    return this.#call(`turning ${outletName(outlet)} off`, signal, async (call) => {
-      const send = (within: DeviceCall) => this.#send(command, within, mayLeave)
-      const sent = await (this.#options.switchesSlowly ? send(call) : this.#withDeadline(withinMs, call.signal, send))
-      return sent.ok ? this.#readBack(command, call) : sent
+    const deadlineMs = performance.now() + withinMs
+    const canSend = () => performance.now() < deadlineMs
+    return this.#call(`turning ${formatOutletName(outlet)} off`, signal, async (call) => {
+      const send = (sendCall: DeviceCall) => this.#send(command, sendCall, canSend)
+      const result = await (this.#options.hasSlowSwitching
+        ? send(call)
+        : this.#withDeadline(withinMs, call.signal, send))
+      return result.ok ? this.#readBack(command, call) : result
     })
   }
 
   turnOn(outlet: string, signal: AbortSignal): Promise<DeviceOutcome<OutletReading>> {
     const command = { outlet, state: 'on' } as const
-    return this.#call(`turning ${outletName(outlet)} on`, signal, async (call) => {
-      const sent = await this.#send(command, call, () => true)
-      return sent.ok ? this.#readBack(command, call) : sent
+    return this.#call(`turning ${formatOutletName(outlet)} on`, signal, async (call) => {
+      const result = await this.#send(command, call, () => true)
+      return result.ok ? this.#readBack(command, call) : result
     })
   }
 
   arm(outlet: string, seconds: number, signal: AbortSignal): Promise<DeviceOutcome<void>> {
-    return this.#call(`arming the timer for ${outletName(outlet)}`, signal, async (call) => {
+    return this.#call(`arming the timer for ${formatOutletName(outlet)}`, signal, async (call) => {
       if (this.#protocol.arm === undefined) return NO_TIMER_FAILURE
       const found = await this.#read(outlet, call)
       return found.ok ? this.#protocol.arm(outlet, seconds, call) : found
@@ -152,7 +154,7 @@ export class VerifiedDevice implements PowerDevice {
   }
 
   disarm(outlet: string, signal: AbortSignal): Promise<DeviceOutcome<void>> {
-    return this.#call(`disarming the timer for ${outletName(outlet)}`, signal, async (call) => {
+    return this.#call(`disarming the timer for ${formatOutletName(outlet)}`, signal, async (call) => {
       if (this.#protocol.disarm === undefined) return NO_TIMER_FAILURE
       const found = await this.#read(outlet, call)
       return found.ok ? this.#protocol.disarm(outlet, call) : found
@@ -169,42 +171,42 @@ export class VerifiedDevice implements PowerDevice {
    * here; the caller decides that.
    */
   async #readWithRetry(call: DeviceCall, outlet?: string): Promise<DeviceOutcome<DeviceIdentity>> {
-    const seen = await this.#protocol.look(call, outlet)
-    const isLost = !seen.ok && (seen.error.code === 'unreachable' || seen.error.code === 'timeout')
-    return isLost ? this.#protocol.look(call, outlet) : seen
+    const identity = await this.#protocol.inspect(call, outlet)
+    const isRetryable = !identity.ok && (identity.error.code === 'unreachable' || identity.error.code === 'timeout')
+    return isRetryable ? this.#protocol.inspect(call, outlet) : identity
   }
 
   async #readOutlets(call: DeviceCall, outlet?: string): Promise<DeviceOutcome<readonly OutletReading[]>> {
-    const seen = await this.#readWithRetry(call, outlet)
-    if (!seen.ok) return seen
-    const { deviceId, outlets } = seen.value
+    const identity = await this.#readWithRetry(call, outlet)
+    if (!identity.ok) return identity
+    const { deviceId, outlets } = identity.value
     this.#deviceId ??= deviceId
     if (deviceId === this.#deviceId) return { ok: true, value: outlets }
     return failed('identity-mismatch', `device ${deviceId} responded instead of ${this.#deviceId}`)
   }
 
   async #read(outlet: string, call: DeviceCall): Promise<DeviceOutcome<OutletReading>> {
-    const all = await this.#readOutlets(call, outlet)
-    if (!all.ok) return all
-    const reading = all.value.find((each) => each.outlet === outlet)
+    const readings = await this.#readOutlets(call, outlet)
+    if (!readings.ok) return readings
+    const reading = readings.value.find((candidate) => candidate.outlet === outlet)
     return reading === undefined ? failed('no-such-outlet', 'no such outlet') : { ok: true, value: reading }
   }
 
-  async #send(command: SwitchCommand, call: DeviceCall, mayLeave: () => boolean): Promise<DeviceOutcome<void>> {
-    if (command.state === 'on' || this.#options.readsSlowly !== true || this.#deviceId === undefined) {
+  async #send(command: SwitchCommand, call: DeviceCall, canSend: () => boolean): Promise<DeviceOutcome<void>> {
+    if (command.state === 'on' || this.#options.hasSlowReads !== true || this.#deviceId === undefined) {
       const before = await this.#read(command.outlet, call)
       if (!before.ok) return before
     }
-    if (!mayLeave()) return failed('timeout', 'the command could not be sent in time: nothing was switched')
-    return this.#protocol.switch(command, { ...call, mayLeave })
+    if (!canSend()) return failed('timeout', 'the command could not be sent in time: nothing was switched')
+    return this.#protocol.switch(command, { ...call, canSend })
   }
 
   async #readBack({ outlet, state }: SwitchCommand, call: DeviceCall): Promise<DeviceOutcome<OutletReading>> {
-    const endMs = performance.now() + this.#options.timing.verifyWithin
+    const deadlineMs = performance.now() + this.#options.timing.verifyWithin
     for (;;) {
       // One last reading is taken after the deadline, because a server such as upsd may return cached values until
       // then.
-      const isLast = performance.now() >= endMs
+      const isLast = performance.now() >= deadlineMs
       const read = await this.#read(outlet, call)
       if (!read.ok) {
         return failed(
@@ -223,18 +225,18 @@ export class VerifiedDevice implements PowerDevice {
         )
       }
       // If the call is cancelled during this pause, the next reading reports the cancellation.
-      await sleep(READ_BACK_PAUSE_MS, undefined, { signal: call.signal }).catch(() => {})
+      await sleep(READ_BACK_INTERVAL_MS, undefined, { signal: call.signal }).catch(() => {})
     }
   }
 
   async #call<T>(
-    doing: string,
+    action: string,
     signal: AbortSignal,
     work: (call: DeviceCall) => Promise<DeviceOutcome<T>>,
   ): Promise<DeviceOutcome<T>> {
     const outcome = await this.#withDeadline(callBudgetMs(this.#options.timing), signal, work)
     if (outcome.ok) return outcome
-    const sentence = `${this.name} (${this.driver} at ${this.#options.address}), ${doing}: ${outcome.error.sentence}`
+    const sentence = `${this.name} (${this.driver} at ${this.#options.address}), ${action}: ${outcome.error.sentence}`
     return deviceFailure({ ...outcome.error, sentence })
   }
 
@@ -253,7 +255,7 @@ export class VerifiedDevice implements PowerDevice {
     try {
       const outcome = await work({ signal: call.signal })
       if (outcome.ok || outcome.error.code !== 'aborted' || call.signal.reason !== 'timeout') return outcome
-      return failed('timeout', `timed out after ${durationText(ms)}`, outcome.error.mayHaveLanded)
+      return failed('timeout', `timed out after ${formatDurationText(ms)}`, outcome.error.mayHaveTakenEffect)
     } catch (error) {
       if (!(error instanceof SecretMissing)) throw error
       // The secret may have become unreadable only after the command was sent, so the command may have taken effect.
@@ -266,6 +268,6 @@ export class VerifiedDevice implements PowerDevice {
   }
 }
 
-function outletName(outlet: string): string {
+function formatOutletName(outlet: string): string {
   return outlet === '' ? 'the power' : `outlet ${outlet}`
 }

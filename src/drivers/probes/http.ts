@@ -2,7 +2,7 @@ import { z } from 'zod'
 import { duration, port } from '../../config/values.ts'
 import type { ProbeDriver } from '../../ports/probe.ts'
 import type { ProbeDeps } from './deps.ts'
-import { httpRequest, readStatusLine, requestPathSchema } from './socket/reading.ts'
+import { buildHttpRequest, readStatusLine, requestPathSchema } from './socket/response-checks.ts'
 
 const schema = z.strictObject({
   port: port().default(80).describe('The TCP port.'),
@@ -20,18 +20,18 @@ export type HttpSettings = z.output<typeof schema>
 export const http: ProbeDriver<HttpSettings, ProbeDeps> = {
   kind: 'http',
   schema,
-  provesWith: () => 'userland',
-  maxMs: ({ timeout }) => timeout,
+  getLivenessLevel: () => 'userland',
+  maxDurationMs: ({ timeout }) => timeout,
   async create(deps) {
-    const { socketProbe } = await import('./socket/probe.ts')
-    const { exchange } = await import('./socket/exchange.ts')
-    return socketProbe<HttpSettings>('http', deps, ({ address: name, settings }, address, timeoutMs, signal) =>
-      exchange({
+    const { createSocketProbe } = await import('./socket/probe.ts')
+    const { runSocketExchange } = await import('./socket/exchange.ts')
+    return createSocketProbe<HttpSettings>('http', deps, ({ address: name, settings }, address, timeoutMs, signal) =>
+      runSocketExchange({
         address,
         port: settings.port,
         timeoutMs,
         signal,
-        request: httpRequest(name, settings.port, settings.path),
+        request: buildHttpRequest(name, settings.port, settings.path),
         read: readStatusLine,
       }),
     )

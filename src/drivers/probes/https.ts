@@ -4,7 +4,7 @@ import { duration, port } from '../../config/values.ts'
 import { type LoadPinResult, loadPin, type Pin, type TlsSettings, tlsSchema } from '../../io/tls/pinning.ts'
 import type { ProbeDriver } from '../../ports/probe.ts'
 import type { ProbeDeps } from './deps.ts'
-import { httpRequest, readStatusLine, requestPathSchema } from './socket/reading.ts'
+import { buildHttpRequest, readStatusLine, requestPathSchema } from './socket/response-checks.ts'
 
 const schema = z.strictObject({
   port: port().default(8006).describe('The TCP port. Proxmox VE uses 8006.'),
@@ -27,26 +27,26 @@ export type HttpsSettings = z.output<typeof schema>
 export const https: ProbeDriver<HttpsSettings, ProbeDeps> = {
   kind: 'https',
   schema,
-  provesWith: () => 'userland',
-  maxMs: ({ timeout }) => timeout,
+  getLivenessLevel: () => 'userland',
+  maxDurationMs: ({ timeout }) => timeout,
   async create(deps) {
-    const { socketProbe } = await import('./socket/probe.ts')
-    const { exchange } = await import('./socket/exchange.ts')
+    const { createSocketProbe } = await import('./socket/probe.ts')
+    const { runSocketExchange } = await import('./socket/exchange.ts')
     const { connect } = await import('node:tls')
     const pins = new Map<string, Pin>()
-    return socketProbe<HttpsSettings>(
+    return createSocketProbe<HttpsSettings>(
       'https',
       deps,
       async ({ address: name, settings }, address, timeoutMs, signal) => {
-        const pin = cachedPin(pins, settings.tls)
+        const pin = loadCachedPin(pins, settings.tls)
         if (!pin.ok) return { says: 'probe-broken', proves: 'none', durationMs: 0, detail: pin.sentence }
-        return exchange({
+        return runSocketExchange({
           address,
           port: settings.port,
           timeoutMs,
           signal,
           tls: { connect, pin: pin.pin, servername: isIP(name) === 0 ? name : undefined },
-          request: httpRequest(name, settings.port, settings.path),
+          request: buildHttpRequest(name, settings.port, settings.path),
           read: readStatusLine,
         })
       },
@@ -54,10 +54,10 @@ export const https: ProbeDriver<HttpsSettings, ProbeDeps> = {
   },
 }
 
-function cachedPin(pins: Map<string, Pin>, settings: TlsSettings): LoadPinResult {
+function loadCachedPin(pins: Map<string, Pin>, settings: TlsSettings): LoadPinResult {
   const key = JSON.stringify(settings)
-  const known = pins.get(key)
-  if (known) return { ok: true, pin: known }
+  const cached = pins.get(key)
+  if (cached) return { ok: true, pin: cached }
   const loaded = loadPin(settings)
   if (loaded.ok) pins.set(key, loaded.pin)
   return loaded

@@ -4,7 +4,7 @@ import { tmpdir } from 'node:os'
 import { dirname, join } from 'node:path'
 import { afterEach, beforeEach, describe, expect, test } from 'vitest'
 import { peer } from '../../../test/peers/find-peer.ts'
-import type { ProbeAnswer } from '../../ports/probe.ts'
+import type { ProbeResult } from '../../ports/probe.ts'
 import { type IcmpSettings, icmp } from './icmp.ts'
 import type { Resolver } from './resolve.ts'
 
@@ -23,8 +23,8 @@ function program(name: string, script: string): void {
 }
 
 /** Installs a fake fping whose first run gets no replies by default, so that the second run decides. */
-function fping({ sweep = 'cat > /dev/null; exit 1', look = 'exit 1' }: { sweep?: string; look?: string }): void {
-  program('fping', `case $1 in\n-q) ${sweep};;\n*) ${look};;\nesac`)
+function fping({ sweep = 'cat > /dev/null; exit 1', inspect = 'exit 1' }: { sweep?: string; inspect?: string }): void {
+  program('fping', `case $1 in\n-q) ${sweep};;\n*) ${inspect};;\nesac`)
 }
 
 function onlyTools(): Record<string, string> {
@@ -37,7 +37,7 @@ function onlyTools(): Record<string, string> {
 async function round(
   addresses: readonly string[],
   { env = realPath(), deadlineMs = 10_000, signal = never, resolve, settings = {} }: RoundOptions = {},
-): Promise<Map<string, ProbeAnswer>> {
+): Promise<Map<string, ProbeResult>> {
   const probe = await icmp.create({ env, ...(resolve ? { resolve } : {}) })
   const parsed = icmp.schema.parse({ timeout: '500ms', ...settings })
   const targets = addresses.map((address) => ({ id: `${address}/icmp`, address, settings: parsed }))
@@ -76,7 +76,7 @@ describe('settings', () => {
   test('the ICMP settings have defaults and reject unknown keys', () => {
     const settings = icmp.schema.parse({}) as IcmpSettings
     expect(settings).toEqual({ timeout: 3000, retries: 1 })
-    expect(icmp.maxMs(settings)).toBe(3000)
+    expect(icmp.maxDurationMs(settings)).toBe(3000)
     expect(icmp.schema.safeParse({ timout: '3s' }).success).toBe(false)
   })
 })
@@ -128,7 +128,7 @@ test('an empty round runs no program', async () => {
 })
 
 describe('an fping that fails', () => {
-  const broken = (answers: Map<string, ProbeAnswer>, detail: RegExp) => {
+  const broken = (answers: Map<string, ProbeResult>, detail: RegExp) => {
     for (const answer of answers.values()) {
       expect(answer).toMatchObject({ says: 'probe-broken', proves: 'none' })
       expect(answer.detail).toMatch(detail)
@@ -138,7 +138,7 @@ describe('an fping that fails', () => {
   test('if fping dies during a round, replies count and the rest is broken', async () => {
     fping({
       sweep: "echo '127.0.0.4 : 0.05' >&2; exit 1",
-      look: "echo '127.0.0.1 is alive (0.05 ms)'; echo '127.0.0.2 is unreachable'; kill -9 $$",
+      inspect: "echo '127.0.0.1 is alive (0.05 ms)'; echo '127.0.0.2 is unreachable'; kill -9 $$",
     })
     const answers = await round(['127.0.0.1', '127.0.0.2', '127.0.0.3', '127.0.0.4'], { env: onlyTools() })
     expect(answers.get('127.0.0.1')?.says).toBe('life')
@@ -148,13 +148,13 @@ describe('an fping that fails', () => {
   })
 
   test('the probe is broken if fping dies before its summary', async () => {
-    fping({ sweep: 'kill -TERM $$', look: `touch ${dir}/looked` })
+    fping({ sweep: 'kill -TERM $$', inspect: `touch ${dir}/looked` })
     broken(await round(['127.0.0.2', '127.0.0.3'], { env: onlyTools() }), /SIGTERM/)
     expect(existsSync(join(dir, 'looked'))).toBe(false)
   })
 
   test('the probe is broken if the second fping run hangs', async () => {
-    fping({ look: 'sleep 600' })
+    fping({ inspect: 'sleep 600' })
     broken(await round(['127.0.0.2'], { env: onlyTools(), deadlineMs: 2000 }), /fping hung and was killed/)
   })
 
@@ -189,14 +189,14 @@ describe('an fping that fails', () => {
   })
 
   test('the probe is broken if the exit code of fping contradicts its output', async () => {
-    fping({ look: "echo '127.0.0.1 is alive (0.05 ms)'; echo '127.0.0.2 is unreachable'; exit 0" })
+    fping({ inspect: "echo '127.0.0.1 is alive (0.05 ms)'; echo '127.0.0.2 is unreachable'; exit 0" })
     const answers = await round(['127.0.0.2'], { env: onlyTools() })
     broken(answers, /reported unreachable hosts but exited with code 0/)
   })
 
   test('if the loopback address does not reply, missing replies are broken but replies still count', async () => {
     const script = "echo '127.0.0.1 is unreachable'; echo '127.0.0.2 is unreachable'; echo '127.0.0.3 is alive (1 ms)'"
-    fping({ look: `${script}; exit 1` })
+    fping({ inspect: `${script}; exit 1` })
     const answers = await round(['127.0.0.2', '127.0.0.3'], { env: onlyTools() })
     expect(answers.get('127.0.0.2')).toMatchObject({ says: 'probe-broken', detail: expect.stringMatching(/loopback/) })
     expect(answers.get('127.0.0.3')).toMatchObject({ says: 'life', durationMs: 1 })
@@ -205,7 +205,7 @@ describe('an fping that fails', () => {
   test('a loopback reply in the first fping run does not validate the second', async () => {
     fping({
       sweep: "echo '127.0.0.1 : 0.05' >&2; exit 1",
-      look: "echo '127.0.0.1 is unreachable'; echo '127.0.0.2 is unreachable'; exit 1",
+      inspect: "echo '127.0.0.1 is unreachable'; echo '127.0.0.2 is unreachable'; exit 1",
     })
     const answers = await round(['127.0.0.2'], { env: onlyTools() })
     expect(answers.get('127.0.0.2')).toMatchObject({ says: 'probe-broken', detail: expect.stringMatching(/loopback/) })
@@ -214,7 +214,7 @@ describe('an fping that fails', () => {
   test('only the addresses that did not reply are pinged again', async () => {
     fping({
       sweep: "printf '127.0.0.1 : 0.05\\n127.0.0.2 : 12.5\\n127.0.0.33 : -\\n' >&2; exit 1",
-      look: `cat > ${dir}/looked; echo '127.0.0.1 is alive (0.05 ms)'; echo '127.0.0.33 is alive (2 ms)'`,
+      inspect: `cat > ${dir}/looked; echo '127.0.0.1 is alive (0.05 ms)'; echo '127.0.0.33 is alive (2 ms)'`,
     })
     const answers = await round(['127.0.0.2', '127.0.0.33'], { env: onlyTools() })
     expect(answers.get('127.0.0.2')).toMatchObject({ says: 'life', durationMs: 12.5, detail: '12.5 ms' })
@@ -223,14 +223,14 @@ describe('an fping that fails', () => {
   })
 
   test('a missing reply counts if the loopback address replied', async () => {
-    fping({ look: "echo '127.0.0.1 is alive (0.05 ms)'; echo '127.0.0.2 is unreachable'; exit 1" })
+    fping({ inspect: "echo '127.0.0.1 is alive (0.05 ms)'; echo '127.0.0.2 is unreachable'; exit 1" })
     const answers = await round(['127.0.0.2'], { env: onlyTools() })
     expect(answers.get('127.0.0.2')).toMatchObject({ says: 'silence', proves: 'none', detail: 'no answer in 500ms' })
   })
 
   test('a missing IPv6 reply only counts if the IPv6 loopback address replied', async () => {
     const alive = "echo '127.0.0.1 is alive (0.05 ms)'"
-    fping({ look: `${alive}; echo '::1 is unreachable'; echo 'fd00::2 is unreachable'; exit 1` })
+    fping({ inspect: `${alive}; echo '::1 is unreachable'; echo 'fd00::2 is unreachable'; exit 1` })
     const answers = await round(['fd00::2'], { env: onlyTools() })
     expect(answers.get('fd00::2')).toMatchObject({ says: 'probe-broken', detail: expect.stringMatching(/::1/) })
   })
@@ -240,7 +240,7 @@ describe('an fping that fails', () => {
     const refusals =
       "echo '127.0.0.2: error while sending ping: Network is unreachable' >&2;" +
       "echo '127.0.0.3: error while sending ping: Operation not permitted' >&2"
-    fping({ look: `echo '127.0.0.1 is alive (0.05 ms)'; ${lines}; ${refusals}; exit 1` })
+    fping({ inspect: `echo '127.0.0.1 is alive (0.05 ms)'; ${lines}; ${refusals}; exit 1` })
     const answers = await round(['127.0.0.2', '127.0.0.3'], { env: onlyTools() })
     expect(answers.get('127.0.0.2')).toMatchObject({ says: 'silence', detail: 'unreachable (Network is unreachable)' })
     expect(answers.get('127.0.0.3')).toMatchObject({
@@ -331,7 +331,7 @@ esac`
   })
 
   test('ping replaces an fping that receives no replies', async () => {
-    fping({ look: "echo '127.0.0.1 is unreachable'; echo '127.0.0.2 is unreachable'; exit 1" })
+    fping({ inspect: "echo '127.0.0.1 is unreachable'; echo '127.0.0.2 is unreachable'; exit 1" })
     const probe = await icmp.create({ env: onlyTools() })
     const targets = [{ id: 'a', address: '127.0.0.2', settings: icmp.schema.parse({ timeout: '500ms' }) }]
     const next = async () => (await probe.round(targets, 10_000, never))[0]

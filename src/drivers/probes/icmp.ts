@@ -27,8 +27,8 @@ export type IcmpSettings = z.output<typeof schema>
 export const icmp: ProbeDriver<IcmpSettings, ProbeDeps> = {
   kind: 'icmp',
   schema,
-  provesWith: () => 'kernel',
-  maxMs: ({ timeout }) => timeout,
+  getLivenessLevel: () => 'kernel',
+  maxDurationMs: ({ timeout }) => timeout,
   async create(deps = {}) {
     const { IcmpProbe } = await import('./echo/probe.ts')
     return new IcmpProbe(deps)

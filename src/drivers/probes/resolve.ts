@@ -16,45 +16,47 @@ export type Resolver = (name: string, timeoutMs: number) => Promise<LookupResult
  * Results are not cached. An old address may belong to another machine by now, and that machine's failure must not
  * count against this host.
  */
-export function createResolver(look = (name: string) => lookup(name).then(({ address }) => address)): Resolver {
-  const underWay = new Map<string, Promise<LookupResult>>()
-  const waiting: (() => void)[] = []
-  let free = 2
+export function createResolver(
+  lookupAddress = (name: string) => lookup(name).then(({ address }) => address),
+): Resolver {
+  const inFlight = new Map<string, Promise<LookupResult>>()
+  const waiters: (() => void)[] = []
+  let freeSlots = 2
 
-  const ask = async (name: string): Promise<LookupResult> => {
-    if (free > 0) free -= 1
-    else await new Promise<void>((go) => waiting.push(go))
+  const runLookup = async (name: string): Promise<LookupResult> => {
+    if (freeSlots > 0) freeSlots -= 1
+    else await new Promise<void>((resolve) => waiters.push(resolve))
     try {
-      return { ok: true, address: await look(name) }
+      return { ok: true, address: await lookupAddress(name) }
     } catch (error) {
       const code = (error as NodeJS.ErrnoException).code ?? 'no reason given'
       const sentence = `could not resolve ${name} (${code})`
       return code === 'ENOTFOUND' ? { ok: false, sentence, noSuchName: true } : { ok: false, sentence }
     } finally {
-      underWay.delete(name)
-      const next = waiting.shift()
+      inFlight.delete(name)
+      const next = waiters.shift()
       if (next) next()
-      else free += 1
+      else freeSlots += 1
     }
   }
 
   return (name, timeoutMs) => {
     if (isIP(name) !== 0) return Promise.resolve({ ok: true, address: name })
-    let answer = underWay.get(name)
-    if (!answer) {
-      answer = ask(name)
-      underWay.set(name, answer)
+    let pending = inFlight.get(name)
+    if (!pending) {
+      pending = runLookup(name)
+      inFlight.set(name, pending)
     }
-    return raceWithTimeout(timeoutMs, answer, { ok: false, sentence: `the DNS lookup of ${name} timed out` })
+    return raceWithTimeout(timeoutMs, pending, { ok: false, sentence: `the DNS lookup of ${name} timed out` })
   }
 }
 
-async function raceWithTimeout<T>(timeoutMs: number, answer: Promise<T>, late: T): Promise<T> {
+async function raceWithTimeout<T>(timeoutMs: number, promise: Promise<T>, timeoutValue: T): Promise<T> {
   let timer: NodeJS.Timeout | undefined
-  const limit = new Promise<T>((resolve) => {
-    timer = setTimeout(() => resolve(late), timeoutMs)
+  const timeout = new Promise<T>((resolve) => {
+    timer = setTimeout(() => resolve(timeoutValue), timeoutMs)
   })
-  const first = await Promise.race([answer, limit])
+  const result = await Promise.race([promise, timeout])
   clearTimeout(timer)
-  return first
+  return result
 }

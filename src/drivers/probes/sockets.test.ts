@@ -8,7 +8,7 @@ import { fileURLToPath } from 'node:url'
 import { afterAll, afterEach, beforeAll, describe, expect, test } from 'vitest'
 import { type KeyPair, selfSigned } from '../../../test/sockets/certificate.ts'
 import { blackhole, closedPort, type Listener, listener, tlsListener } from '../../../test/sockets/listeners.ts'
-import type { ProbeAnswer, ProbeDriver } from '../../ports/probe.ts'
+import type { ProbeDriver, ProbeResult } from '../../ports/probe.ts'
 import type { ProbeDeps } from './deps.ts'
 import { http } from './http.ts'
 import { https } from './https.ts'
@@ -41,7 +41,7 @@ async function kept(listening: Promise<Listener>): Promise<number> {
 
 type Options = { address?: string; deadlineMs?: number; signal?: AbortSignal; deps?: ProbeDeps }
 
-async function ask<S>(kind: ProbeDriver<S, ProbeDeps>, settings: object, options: Options = {}): Promise<ProbeAnswer> {
+async function ask<S>(kind: ProbeDriver<S, ProbeDeps>, settings: object, options: Options = {}): Promise<ProbeResult> {
   const probe = await kind.create(options.deps)
   const target = {
     id: 'pve1/x',
@@ -53,7 +53,7 @@ async function ask<S>(kind: ProbeDriver<S, ProbeDeps>, settings: object, options
   expect(answers).toHaveLength(1)
   expect(answers[0]?.id).toBe('pve1/x')
   expect(answers[0]?.durationMs).toBeGreaterThanOrEqual(0)
-  return answers[0] as ProbeAnswer
+  return answers[0] as ProbeResult
 }
 
 const answering = (text: string) => (socket: Socket) => {
@@ -69,7 +69,7 @@ describe('settings', () => {
     expect(https.schema.parse({})).toEqual({ port: 8006, path: '/', timeout: 5000, tls: { verify: false } })
     expect(http.schema.parse({})).toEqual({ port: 80, path: '/', timeout: 5000 })
     expect(tcp.schema.parse({ port: 22 })).toEqual({ port: 22, timeout: 5000 })
-    expect(https.maxMs(https.schema.parse({ timeout: '7s' }))).toBe(7000)
+    expect(https.maxDurationMs(https.schema.parse({ timeout: '7s' }))).toBe(7000)
   })
 
   test('invalid socket probe settings are refused', () => {
@@ -81,8 +81,8 @@ describe('settings', () => {
   })
 
   test('a TCP probe only proves userland if it waits for a banner', () => {
-    expect(tcp.provesWith(tcp.schema.parse({ port: 22 }))).toBe('kernel')
-    expect(tcp.provesWith(tcp.schema.parse({ port: 22, banner: 'SSH-' }))).toBe('userland')
+    expect(tcp.getLivenessLevel(tcp.schema.parse({ port: 22 }))).toBe('kernel')
+    expect(tcp.getLivenessLevel(tcp.schema.parse({ port: 22, banner: 'SSH-' }))).toBe('userland')
   })
 })
 
@@ -369,7 +369,7 @@ describe('a round with many targets', () => {
     })
     let said = ''
     for await (const chunk of child.stdout) said += chunk
-    const answers = JSON.parse(said) as ProbeAnswer[]
+    const answers = JSON.parse(said) as ProbeResult[]
     expect(answers).toHaveLength(200)
     const starved = answers.filter(({ detail }) => /EMFILE/.test(detail))
     expect(starved.length).toBeGreaterThan(0)

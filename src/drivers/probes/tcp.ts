@@ -2,7 +2,7 @@ import { z } from 'zod'
 import { duration, port } from '../../config/values.ts'
 import type { ProbeDriver } from '../../ports/probe.ts'
 import type { ProbeDeps } from './deps.ts'
-import { quoteBytes, type ResponseCheck } from './socket/reading.ts'
+import { quoteBytes, type ResponseCheck } from './socket/response-checks.ts'
 
 const schema = z
   .strictObject({
@@ -42,37 +42,37 @@ export type TcpSettings = z.output<typeof schema>
 export const tcp: ProbeDriver<TcpSettings, ProbeDeps> = {
   kind: 'tcp',
   schema,
-  provesWith: (settings) => (bannerReaderFor(settings) ? 'userland' : 'kernel'),
-  maxMs: ({ timeout }) => timeout,
+  getLivenessLevel: (settings) => (createBannerReader(settings) ? 'userland' : 'kernel'),
+  maxDurationMs: ({ timeout }) => timeout,
   async create(deps) {
-    const { socketProbe } = await import('./socket/probe.ts')
-    const { exchange } = await import('./socket/exchange.ts')
-    return socketProbe<TcpSettings>('tcp', deps, ({ settings }, address, timeoutMs, signal) => {
-      const read = bannerReaderFor(settings)
-      return exchange({ address, port: settings.port, timeoutMs, signal, read })
+    const { createSocketProbe } = await import('./socket/probe.ts')
+    const { runSocketExchange } = await import('./socket/exchange.ts')
+    return createSocketProbe<TcpSettings>('tcp', deps, ({ settings }, address, timeoutMs, signal) => {
+      const read = createBannerReader(settings)
+      return runSocketExchange({ address, port: settings.port, timeoutMs, signal, read })
     })
   },
 }
 
 type BannerReader = (bytes: Buffer) => ResponseCheck | undefined
 
-function bannerReaderFor({ banner, bannerPattern }: TcpSettings): BannerReader | undefined {
-  if (banner !== undefined) return prefixReader(Buffer.from(banner))
-  if (bannerPattern !== undefined) return patternReader(new RegExp(bannerPattern))
+function createBannerReader({ banner, bannerPattern }: TcpSettings): BannerReader | undefined {
+  if (banner !== undefined) return createPrefixReader(Buffer.from(banner))
+  if (bannerPattern !== undefined) return createPatternReader(new RegExp(bannerPattern))
   return undefined
 }
 
-function prefixReader(banner: Buffer): BannerReader {
+function createPrefixReader(banner: Buffer): BannerReader {
   return (bytes) => {
-    const both = Math.min(banner.length, bytes.length)
-    if (bytes.compare(banner, 0, both, 0, both) !== 0)
+    const commonLength = Math.min(banner.length, bytes.length)
+    if (bytes.compare(banner, 0, commonLength, 0, commonLength) !== 0)
       return { ok: false, detail: `unexpected banner ${quoteBytes(bytes)}` }
     return bytes.length >= banner.length ? { ok: true, detail: `banner ${quoteBytes(firstLine(bytes))}` } : undefined
   }
 }
 
 /** Waits for more data if the pattern does not match yet, because the bytes may be the start of a longer greeting. */
-function patternReader(pattern: RegExp): BannerReader {
+function createPatternReader(pattern: RegExp): BannerReader {
   return (bytes) =>
     pattern.test(bytes.toString('latin1')) ? { ok: true, detail: `banner ${quoteBytes(firstLine(bytes))}` } : undefined
 }

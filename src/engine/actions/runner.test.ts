@@ -5,9 +5,9 @@ import { FakeCluster } from '../../../test/faces/fake-cluster.ts'
 import { healthySiteState } from '../../../test/faces/situation.ts'
 import type { ClusterViews, HaStatus } from '../../core/cluster/types.ts'
 import { decide } from '../../core/decide.ts'
-import type { ActionResult, ActionWithCluster, ClusterAction } from '../../core/state/features/cluster-actions.ts'
+import type { ActionResult, ClusterAction, PowerPlanClusterAction } from '../../core/state/features/cluster-actions.ts'
 import type { State } from '../../core/state/types.ts'
-import { OLD_CEPH_FLAGS } from '../../core/ups/ha/ceph-flags.ts'
+import { LEGACY_CEPH_FLAGS } from '../../core/ups/ha/ceph-flags.ts'
 import type { Action } from '../../ports/actions.ts'
 import type { ApiOutcome, ClusterWatch, TaskOutcome } from '../../ports/cluster.ts'
 import type { NodeCommand, NodeShell, ShellFailure } from '../../ports/node-shell.ts'
@@ -49,7 +49,7 @@ class Shell implements NodeShell {
     return node !== 'pve3'
   }
 
-  look(): ReturnType<NodeShell['look']> {
+  inspect(): ReturnType<NodeShell['inspect']> {
     throw new Error('nobody looks')
   }
 
@@ -70,7 +70,7 @@ function bench() {
   }
   const watches = () => [cluster as unknown as ClusterWatch]
   const runner = createTestRunner({ clock, watches, shells: () => [shell], wake })
-  const run = (work: ActionWithCluster, limitMs = 60_000) => runner.run({ id: 'action-1', limitMs, ...work })
+  const run = (work: PowerPlanClusterAction, limitMs = 60_000) => runner.run({ id: 'action-1', limitMs, ...work })
   return { clock, cluster, shell, sent, run }
 }
 
@@ -95,7 +95,7 @@ function viewsWith(part: { stopped?: string; running?: string; ha?: Partial<HaSt
   return { ...healthy, views: Object.fromEntries(views) }
 }
 
-const stop: ActionWithCluster = {
+const stop: PowerPlanClusterAction = {
   do: 'stop-guest',
   cluster: 'home',
   node: 'pve1',
@@ -137,7 +137,7 @@ describe('a guest', () => {
 
   test('starting a guest succeeds once it is seen running', async () => {
     const { cluster, run } = bench()
-    const start: ActionWithCluster = { do: 'start-guest', cluster: 'home', node: 'pve1', guest: 'qemu/100' }
+    const start: PowerPlanClusterAction = { do: 'start-guest', cluster: 'home', node: 'pve1', guest: 'qemu/100' }
     cluster.answer = () => refused('timeout')
     cluster.next = viewsWith({ running: 'qemu/100' })
     expect((await run(start)).outcome).toBe('done')
@@ -163,7 +163,7 @@ test('the runner waits for the guest to stop if the task only asked HA to stop i
 })
 
 describe('HA', () => {
-  const quiet: ActionWithCluster = { do: 'quiet-ha', cluster: 'home', method: 'disarm' }
+  const quiet: PowerPlanClusterAction = { do: 'quiet-ha', cluster: 'home', method: 'disarm' }
 
   test('disarming HA succeeds only once it is seen disarmed and every LRM has released its watchdog', async () => {
     const { clock, cluster, run } = bench()
@@ -216,14 +216,14 @@ describe('HA', () => {
     const { cluster, run } = bench()
     cluster.answer = () => refused('forbidden')
     const two = [...services, { sid: 'vm:101', request: 'started' }]
-    const work: ActionWithCluster = { do: 'quiet-ha', cluster: 'home', method: 'ignore', services: two }
+    const work: PowerPlanClusterAction = { do: 'quiet-ha', cluster: 'home', method: 'ignore', services: two }
     expect((await run(work)).outcome).toBe('failed')
     expect(cluster.acts).toHaveLength(1)
   })
 })
 
 describe('a node', () => {
-  const down = (by: 'api' | 'ssh', node = 'pve2'): ActionWithCluster => {
+  const down = (by: 'api' | 'ssh', node = 'pve2'): PowerPlanClusterAction => {
     return { do: 'shutdown-node', cluster: 'home', node, host: node, by }
   }
 
@@ -239,16 +239,16 @@ describe('a node', () => {
     const { shell, run } = bench()
     expect(await run(down('ssh', 'pve3'))).toMatchObject({ outcome: 'failed', code: 'not-configured' })
     expect(shell.acts).toEqual([])
-    const lost = { ok: false, code: 'timeout', sentence: 'No answer.', mayHaveHappened: true } as const
+    const lost = { ok: false, code: 'timeout', sentence: 'No answer.', mayHaveRun: true } as const
     shell.outcome = lost
     expect(await run(down('ssh'))).toEqual({ outcome: 'unclear', code: 'timeout', sentence: 'No answer.' })
-    shell.outcome = { ...lost, mayHaveHappened: false }
+    shell.outcome = { ...lost, mayHaveRun: false }
     expect((await run(down('ssh'))).outcome).toBe('failed')
   })
 
   test('waking a node succeeds if either the watchdog or its cluster sends the packet', async () => {
     const { cluster, sent, run } = bench()
-    const wake: ActionWithCluster = {
+    const wake: PowerPlanClusterAction = {
       do: 'wake',
       cluster: 'home',
       node: 'pve2',
@@ -269,14 +269,16 @@ describe('Ceph', () => {
   test('Ceph flags are set or cleared in order, and the action fails at a refusal', async () => {
     const { cluster, run } = bench()
     await run({ do: 'ceph-flags', cluster: 'home', set: true, flags: ['noout'] })
-    await run({ do: 'ceph-flags', cluster: 'home', set: false, flags: OLD_CEPH_FLAGS })
+    await run({ do: 'ceph-flags', cluster: 'home', set: false, flags: LEGACY_CEPH_FLAGS })
     expect(cluster.acts).toMatchObject([
       { do: 'ceph-flags', flags: ['noout'], set: true },
-      { do: 'ceph-flags', flags: OLD_CEPH_FLAGS, set: false },
+      { do: 'ceph-flags', flags: LEGACY_CEPH_FLAGS, set: false },
     ])
-    expect(OLD_CEPH_FLAGS[0]).toBe('pause')
+    expect(LEGACY_CEPH_FLAGS[0]).toBe('pause')
     cluster.answer = () => refused('forbidden')
-    expect((await run({ do: 'ceph-flags', cluster: 'home', set: false, flags: OLD_CEPH_FLAGS })).outcome).toBe('failed')
+    expect((await run({ do: 'ceph-flags', cluster: 'home', set: false, flags: LEGACY_CEPH_FLAGS })).outcome).toBe(
+      'failed',
+    )
     expect(cluster.acts).toHaveLength(3)
   })
 })
@@ -284,8 +286,8 @@ describe('Ceph', () => {
 describe('any action', () => {
   test('an action on an unconfigured cluster fails with a message', async () => {
     const { run } = bench()
-    const actions: ActionWithCluster[] = [
-      { ...stop, cluster: 'gone' } as ActionWithCluster,
+    const actions: PowerPlanClusterAction[] = [
+      { ...stop, cluster: 'gone' } as PowerPlanClusterAction,
       { do: 'ceph-flags', cluster: 'gone', set: true, flags: ['noout'] },
       { do: 'shutdown-node', cluster: 'gone', node: 'pve1', host: 'pve1', by: 'api' },
       { do: 'replicate', cluster: 'gone', node: 'pve1', job: '100-0' },

@@ -1,14 +1,14 @@
 import { describe, expect, test } from 'vitest'
 import type { HeartbeatReceiver } from '../../ports/alerting.ts'
-import { AlertBench } from '../testing/alert-bench.ts'
-import { refusedWith } from '../testing/alert-channel.ts'
+import { fakeSendFailure } from '../testing/alert-channel.ts'
+import { AlertHarness } from '../testing/alert-harness.ts'
 import { alertUpdate, channelPolicy, HOUR, MINUTE, receiverPolicy } from '../testing/alert-samples.ts'
 
 const DOWN = { labels: { host: 'pve1' } }
 
 describe('an alert', () => {
   test('an alert and its resolution are both sent', async () => {
-    const bench = await new AlertBench().start()
+    const bench = await new AlertHarness().start()
     await bench.take(alertUpdate('HostDown', { startsMs: bench.wallMs }))
     expect(bench.channel('chat').received).toEqual(['firing HostDown'])
     await bench.pass(MINUTE)
@@ -24,7 +24,7 @@ describe('an alert', () => {
   })
 
   test('an alert that is received repeatedly is sent once', async () => {
-    const bench = await new AlertBench().start()
+    const bench = await new AlertHarness().start()
     for (let time = 0; time < 5; time += 1) {
       await bench.take(alertUpdate('HostDown'))
       await bench.pass(HOUR)
@@ -34,7 +34,7 @@ describe('an alert', () => {
   })
 
   test('an alert is sent again when its severity rises', async () => {
-    const bench = await new AlertBench().start()
+    const bench = await new AlertHarness().start()
     await bench.take(alertUpdate('HostDown', { severity: 'warning' }))
     await bench.take(alertUpdate('HostDown', { severity: 'critical' }))
     await bench.take(alertUpdate('HostDown', { severity: 'critical' }))
@@ -43,7 +43,7 @@ describe('an alert', () => {
   })
 
   test('an alert that was resolved before it could be sent is still reported in full', async () => {
-    const bench = await new AlertBench({ policy: { groupWaitMs: 30_000 } }).start()
+    const bench = await new AlertHarness({ policy: { groupWaitMs: 30_000 } }).start()
     await bench.take(alertUpdate('HostDown', { startsMs: bench.wallMs }))
     await bench.pass(10_000)
     await bench.take(alertUpdate('HostDown', { status: 'resolved' }))
@@ -53,19 +53,19 @@ describe('an alert', () => {
   })
 
   test('an alert that was resolved just before a restart is not sent as firing', async () => {
-    const bench = await new AlertBench().start()
-    bench.channel('chat').answer = () => refusedWith('server-error')
+    const bench = await new AlertHarness().start()
+    bench.channel('chat').answer = () => fakeSendFailure('server-error')
     await bench.take(alertUpdate('HostDown', { startsMs: bench.wallMs }))
     await bench.stop()
     await bench.store.accept([alertUpdate('HostDown', { status: 'resolved' })], bench.wallMs)
     await bench.pass(HOUR)
-    const next = await new AlertBench({ store: bench.store, clock: bench.clock }).start()
+    const next = await new AlertHarness({ store: bench.store, clock: bench.clock }).start()
     expect(next.channel('chat').taken).toMatchObject([{ status: 'resolved', alerts: [{ event: 'resolved' }] }])
     await next.stop()
   })
 
   test('an alert that is only received as resolved is reported in full', async () => {
-    const bench = await new AlertBench().start()
+    const bench = await new AlertHarness().start()
     await bench.take(alertUpdate('HostDown', { status: 'resolved', startsMs: 1_000, endsMs: 61_000 }))
     expect(bench.channel('chat').taken).toMatchObject([
       { status: 'resolved', alerts: [{ startsMs: 1_000, endsMs: 61_000 }] },
@@ -74,7 +74,7 @@ describe('an alert', () => {
   })
 
   test('a disabled alert is recorded but not sent', async () => {
-    const bench = await new AlertBench({ policy: { disabled: ['HostDown'] } }).start()
+    const bench = await new AlertHarness({ policy: { disabled: ['HostDown'] } }).start()
     await bench.take(alertUpdate('HostDown'), alertUpdate('HostDown', { source: 'generic', labels: { host: 'x' } }))
     expect(bench.channel('chat').alerts).toMatchObject([{ labels: { host: 'x' } }])
     expect(bench.path.list({ limit: 10 })).toHaveLength(2)
@@ -83,7 +83,7 @@ describe('an alert', () => {
   })
 
   test('all alerts of a large payload are sent, at most 50 per message', async () => {
-    const bench = await new AlertBench({ policy: { groupWaitMs: 1_000 } }).start()
+    const bench = await new AlertHarness({ policy: { groupWaitMs: 1_000 } }).start()
     const many = Array.from({ length: 234 }, (_, index) => alertUpdate('HostDown', { labels: { host: `pve${index}` } }))
     await bench.take(...many)
     expect(bench.store.listIncidents({ limit: 1_000 })).toHaveLength(234)
@@ -97,7 +97,7 @@ describe('an alert', () => {
 })
 
 test('a notice is sent once and has no resolution', async () => {
-  const bench = await new AlertBench().start()
+  const bench = await new AlertHarness().start()
   const notice = alertUpdate('CycleDone', { status: 'notice', severity: 'info' })
   await bench.take(notice, notice)
   await bench.take(notice)
@@ -106,7 +106,7 @@ test('a notice is sent once and has no resolution', async () => {
 })
 
 test('a note is added to the timelines of firing alerts about the same host and sends no message', async () => {
-  const bench = await new AlertBench().start()
+  const bench = await new AlertHarness().start()
   await bench.take(alertUpdate('HostDown', DOWN), alertUpdate('HostDown', { labels: { host: 'pve2' } }))
   const note = { kind: 'note' as const, host: 'pve1', code: 'cycle-begun', sentence: 'Its power is cut.', atMs: 1 }
   await bench.take(note)
@@ -119,7 +119,7 @@ test('a note is added to the timelines of firing alerts about the same host and 
 
 describe('an alert that comes back through Alertmanager', () => {
   const policy = {
-    channels: [channelPolicy('alertmanager', { loops: true }), channelPolicy('chat')],
+    channels: [channelPolicy('alertmanager', { loopsBack: true }), channelPolicy('chat')],
     receivers: [receiverPolicy('all', { chain: [['alertmanager'], ['chat']] }), receiverPolicy('both')],
     routes: [
       { matchers: [], severities: [], receivers: ['all'], goOn: true },
@@ -128,7 +128,7 @@ describe('an alert that comes back through Alertmanager', () => {
   }
 
   test('an alert that comes back through Alertmanager creates no second incident or notification', async () => {
-    const bench = await new AlertBench({ policy }).start()
+    const bench = await new AlertHarness({ policy }).start()
     await bench.take(alertUpdate('HostDown'))
     await bench.take(alertUpdate('HostDown', { source: 'alertmanager' }))
     await bench.take(alertUpdate('HostDown', { source: 'alertmanager' }))
@@ -139,7 +139,7 @@ describe('an alert that comes back through Alertmanager', () => {
   })
 
   test('an alert still escalates to the next step after Alertmanager has accepted it', async () => {
-    const bench = await new AlertBench({
+    const bench = await new AlertHarness({
       policy: { ...policy, receivers: policy.receivers.slice(0, 1), routes: policy.routes.slice(0, 1) },
     }).start()
     await bench.take(alertUpdate('HostDown'))
@@ -153,7 +153,7 @@ describe('an alert that comes back through Alertmanager', () => {
 
 describe('queries', () => {
   test('the alert path returns the current alerts and their details', async () => {
-    const bench = await new AlertBench().start()
+    const bench = await new AlertHarness().start()
     await bench.take(alertUpdate('HostDown', DOWN), alertUpdate('Disk', { severity: 'warning' }))
     const { id } = bench.incident('HostDown')
     expect(bench.path.show(id)).toMatchObject({
@@ -165,8 +165,8 @@ describe('queries', () => {
     expect(bench.path.show(99)).toBeUndefined()
     expect(bench.path.list({ status: 'firing', limit: 9 })).toHaveLength(2)
     expect(bench.path.deliveries({ limit: 9 })).toHaveLength(2)
-    bench.path.countHook('generic', 'accepted')
-    bench.path.countHook('generic', 'accepted')
+    bench.path.countWebhookResult('generic', 'accepted')
+    bench.path.countWebhookResult('generic', 'accepted')
     expect(bench.path.status()).toMatchObject({
       inbox: 0,
       firing: { critical: 1, warning: 1, info: 0, emergency: 0 },
@@ -177,7 +177,7 @@ describe('queries', () => {
   })
 
   test('a heartbeat with an unexpected name is refused', async () => {
-    const bench = await new AlertBench().start()
+    const bench = await new AlertHarness().start()
     expect(await bench.path.heartbeat('x', { well: true, reasons: [] })).toMatchObject({ ok: false, code: 'unknown' })
     await bench.stop()
   })
@@ -187,10 +187,10 @@ test('a heartbeat alert is recorded as a heartbeat and not forwarded', async () 
   const beats: string[] = []
   const heartbeatsIn: HeartbeatReceiver = {
     take: (name) => ({ ok: true, code: 'taken', sentence: name }),
-    takesAlert: ({ labels }) => labels.alertname === 'Watchdog' && beats.push('beat') > 0,
+    consumeHeartbeatAlert: ({ labels }) => labels.alertname === 'Watchdog' && beats.push('beat') > 0,
     status: () => [],
   }
-  const bench = await new AlertBench({ heartbeatsIn }).start()
+  const bench = await new AlertHarness({ heartbeatsIn }).start()
   const sign = alertUpdate('Watchdog', { source: 'alertmanager' })
   expect(await bench.path.accept([sign])).toEqual({ ok: true })
   await bench.take(sign, alertUpdate('HostDown', { source: 'alertmanager' }))
@@ -201,7 +201,7 @@ test('a heartbeat alert is recorded as a heartbeat and not forwarded', async () 
 })
 
 test('an alert that cannot be stored is not acknowledged', async () => {
-  const bench = await new AlertBench().start()
+  const bench = await new AlertHarness().start()
   bench.store.full = true
   expect(await bench.path.accept([alertUpdate('HostDown')])).toMatchObject({ ok: false, code: 'full' })
   bench.store.full = false

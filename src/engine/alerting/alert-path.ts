@@ -1,8 +1,8 @@
 import type { AlertUpdate, Delivery, InboxItem, Incident, Silence } from '../../core/alert-catalog/types.ts'
 import type { AlertStore, ChannelQueue, DeliveryQuery, DueTimeLimits, IncidentQuery } from '../../ports/alert-store.ts'
 import {
-  type AlertAnswer,
   type Alerting,
+  type AlertingResponse,
   type AlertingStatus,
   type ChannelStatus,
   type ChannelTestResult,
@@ -17,22 +17,28 @@ import type { EventDeliveryState } from '../../ports/relay-peer.ts'
 import { FirstChannelBackfill, RemovedChannels } from './delivery/dead-letters.ts'
 import { DirectDelivery } from './delivery/direct.ts'
 import { Relay } from './delivery/relay.ts'
-import { ChannelWorkerPool } from './delivery/workers.ts'
+import { ChannelWorkerPool } from './delivery/worker-pool.ts'
+import { type AlertingSetup, type AlertPathDeps, buildAlertingSetup, type ReloadableAlertDeps } from './deps.ts'
 import { Dispatcher } from './dispatcher.ts'
 import { MutingSweep } from './intake/incidents.ts'
 import { Muting } from './intake/muting.ts'
+import {
+  executeAcknowledge,
+  executeEndSilence,
+  executeReplay,
+  executeSilence,
+  unwrapCommandResult,
+} from './operator-commands.ts'
+import { collectFormerGuests, readRecords } from './problems/records.ts'
+import { AlertHealthReporter, UplinkMonitor } from './proof/channel-health.ts'
+import { DrillRunner, TestMessageSender } from './proof/drills.ts'
 import {
   type AfterCommitEffects,
   type AlertTransaction,
   STORE_RETRY_MS,
   StormDetector,
   TransactionRunner,
-} from './ledger.ts'
-import { acknowledge, answerOrStoreFailure, endSilence, replay, silence } from './orders.ts'
-import { type AlertingSetup, type AlertPathParts, type ReloadableAlertParts, setupOf } from './parts.ts'
-import { formerGuestsOf, readRecords } from './problems/records.ts'
-import { AlertHealthReporter, UplinkMonitor } from './proof/channel-health.ts'
-import { Drills, TestMessageSender } from './proof/drills.ts'
+} from './transaction-runner.ts'
 
 /** The maximum number of alerts per inbox row. A row is always processed as a whole. */
 const MAX_ALERTS_PER_ROW = 50
@@ -46,7 +52,7 @@ const MAX_RELAY_KEYS = 2_000
  * `notifyDirectly` if that write failed.
  */
 export class AlertPath implements Alerting {
-  #parts: AlertPathParts
+  #deps: AlertPathDeps
   #setup: AlertingSetup
   readonly #muting = new Muting()
   readonly #closing = new AbortController()
@@ -55,79 +61,90 @@ export class AlertPath implements Alerting {
   readonly #mutingSweep = new MutingSweep()
   readonly #removedChannels = new RemovedChannels()
   readonly #firstChannelBackfill = new FirstChannelBackfill()
-  readonly #observer: AlertHealthReporter
+  readonly #healthReporter: AlertHealthReporter
   readonly #transactions: TransactionRunner
   readonly #relay: Relay
   readonly #directDelivery: DirectDelivery
   readonly #testMessageSender: TestMessageSender
-  readonly #drills: Drills
+  readonly #drills: DrillRunner
   readonly #workers: ChannelWorkerPool
   readonly #dispatcher: Dispatcher
   readonly #stormDetector = new StormDetector()
   #running: Promise<void> = Promise.resolve()
   #started = false
 
-  constructor(parts: AlertPathParts) {
-    this.#parts = parts
-    this.#setup = setupOf(parts)
-    const { clock, store, random, log } = parts
+  constructor(deps: AlertPathDeps) {
+    this.#deps = deps
+    this.#setup = buildAlertingSetup(deps)
+    const { clock, store, random, log } = deps
     const setup = () => this.#setup
-    this.#observer = new AlertHealthReporter(clock, (observation) => this.#parts.onObserved(observation))
-    const observe = this.#observer.observe
+    this.#healthReporter = new AlertHealthReporter(clock, (observation) => this.#deps.onObserved(observation))
+    const observe = this.#healthReporter.observe
     this.#transactions = new TransactionRunner({
       clock,
       store,
       muting: this.#muting,
-      inflow: this.#stormDetector,
+      stormDetector: this.#stormDetector,
       setup,
       effects: this.#createEffects(),
       log,
     })
-    const ledger = this.#transactions
-    this.#relay = new Relay(clock, parts.peer, this.#closing.signal)
-    const give: ChannelWorkerPool['queueJob'] = (channel, job) => this.#workers.queueJob(channel, job)
+    const transactions = this.#transactions
+    this.#relay = new Relay(clock, deps.peer, this.#closing.signal)
+    const queueJob: ChannelWorkerPool['queueJob'] = (channel, job) => this.#workers.queueJob(channel, job)
     this.#directDelivery = new DirectDelivery({
       clock,
       setup,
       random,
       log,
-      give: (channel, job) => give(channel, job) === true,
+      queueJob: (channel, job) => queueJob(channel, job) === true,
     })
     this.#testMessageSender = new TestMessageSender({
       clock,
       random,
-      give,
-      loops: (channel) => this.#setup.loops(channel),
-      closing: this.#closing.signal,
+      queueJob,
+      loopsBack: (channel) => this.#setup.loopsBack(channel),
+      closeSignal: this.#closing.signal,
     })
-    const localMinute = (wallMs: number) => this.#parts.minuteOfDay(wallMs, this.#parts.timeZone)
-    this.#drills = new Drills(
-      { clock, ledger, setup, canaries: this.#testMessageSender, random, observe, localMinute },
-      parts.drill,
+    const localMinuteOfDay = (wallMs: number) => this.#deps.minuteOfDay(wallMs, this.#deps.timeZone)
+    this.#drills = new DrillRunner(
+      {
+        clock,
+        ledger: transactions,
+        setup,
+        testMessageSender: this.#testMessageSender,
+        random,
+        observe,
+        localMinuteOfDay,
+      },
+      deps.drill,
     )
     this.#workers = new ChannelWorkerPool({
       clock,
       store,
       setup,
-      ledger,
+      ledger: transactions,
       random,
       observe,
       log,
-      elsewhere: { relay: this.#relay, sentDirectly: (channel, fact) => this.#directDelivery.wasSent(channel, fact) },
+      elsewhere: {
+        relay: this.#relay,
+        wasSentDirectly: (channel, event) => this.#directDelivery.wasSent(channel, event),
+      },
       onOutcome: (channel, outcome) => {
         const observation = this.#uplink.note(channel, outcome, clock.now().monoMs)
         if (observation !== undefined) observe(observation)
       },
       gone: this.#removedChannels,
-      onGone: () => this.#dispatcher.wake(),
+      onChannelRemoved: () => this.#dispatcher.wake(),
     })
     this.#dispatcher = new Dispatcher({
       clock,
-      ledger,
+      ledger: transactions,
       relay: this.#relay,
       sweep: this.#mutingSweep,
       gone: this.#removedChannels,
-      firstChannel: this.#firstChannelBackfill,
+      firstChannelBackfill: this.#firstChannelBackfill,
       observe,
       log,
     })
@@ -151,18 +168,18 @@ export class AlertPath implements Alerting {
    * Applies a new configuration without losing messages. Messages queued for a removed channel move to the next
    * escalation step.
    */
-  reconfigure(changed: ReloadableAlertParts): void {
-    this.#parts = { ...this.#parts, ...changed }
-    this.#setup = setupOf(this.#parts)
+  reconfigure(changes: ReloadableAlertDeps): void {
+    this.#deps = { ...this.#deps, ...changes }
+    this.#setup = buildAlertingSetup(this.#deps)
     this.#muting.forget()
-    this.#relay.usePeer(this.#parts.peer)
-    this.#uplink.forget(this.#setup.isThere)
+    this.#relay.usePeer(this.#deps.peer)
+    this.#uplink.forget(this.#setup.isPresent)
     // Nothing is sent before startup has finished, because the deliveries of the previous process have not been
     // recovered yet.
     if (this.#started) this.#workers.applySetup(this.#setup, new Map())
-    this.#drills.applySettings(this.#parts.drill)
+    this.#drills.applySettings(this.#deps.drill)
     this.#mutingSweep.ask('firing')
-    this.#firstChannelBackfill.look()
+    this.#firstChannelBackfill.inspect()
     this.#dispatcher.wake()
   }
 
@@ -172,7 +189,7 @@ export class AlertPath implements Alerting {
   }
 
   /** Re-evaluates muting after the silences in the store were replaced by those of another instance. */
-  silencesChanged(): void {
+  handleSilencesChanged(): void {
     this.#mutingSweep.ask('firing')
     this.#dispatcher.wake()
   }
@@ -183,33 +200,35 @@ export class AlertPath implements Alerting {
   }
 
   async accept(incoming: readonly InboxItem[]): Promise<CommitOutcome> {
-    const { store, heartbeatsIn } = this.#parts
+    const { store, heartbeatsIn } = this.#deps
     const nowMs = this.#transactions.nowMs()
-    this.#stormDetector.note(this.#parts.clock.now().monoMs)
+    this.#stormDetector.note(this.#deps.clock.now().monoMs)
     // Alerts that serve as heartbeats are handled at once. Only the others are stored.
-    const rest = incoming.filter((each) => each.kind === 'note' || heartbeatsIn?.takesAlert(each, nowMs) !== true)
+    const itemsToStore = incoming.filter(
+      (item) => item.kind === 'note' || heartbeatsIn?.consumeHeartbeatAlert(item, nowMs) !== true,
+    )
     const rows: Promise<CommitOutcome>[] = []
-    for (let at = 0; at < rest.length; at += MAX_ALERTS_PER_ROW)
-      rows.push(store.accept(rest.slice(at, at + MAX_ALERTS_PER_ROW), nowMs))
+    for (let offset = 0; offset < itemsToStore.length; offset += MAX_ALERTS_PER_ROW)
+      rows.push(store.accept(itemsToStore.slice(offset, offset + MAX_ALERTS_PER_ROW), nowMs))
     const outcomes = await Promise.all(rows)
     this.#dispatcher.wake()
     return outcomes.find(({ ok }) => !ok) ?? { ok: true }
   }
 
-  async heartbeat(name: string, beat: IncomingHeartbeat): Promise<AlertAnswer> {
-    const taken = this.#parts.heartbeatsIn?.take(name, beat, this.#transactions.nowMs())
-    return taken ?? { ok: false, code: 'unknown', sentence: `No incoming heartbeat named ${name} is configured.` }
+  async heartbeat(name: string, beat: IncomingHeartbeat): Promise<AlertingResponse> {
+    const response = this.#deps.heartbeatsIn?.take(name, beat, this.#transactions.nowMs())
+    return response ?? { ok: false, code: 'unknown', sentence: `No incoming heartbeat named ${name} is configured.` }
   }
 
   status(): AlertingStatus {
-    const { store, heartbeatsIn, heartbeatsOut } = this.#parts
+    const { store, heartbeatsIn, heartbeatsOut } = this.#deps
     const { last, lastSuccessMs: okMs, dueMs } = this.#drills
     return {
-      channels: channelStatuses(this.#setup, this.#workers, store.queues()),
+      channels: listChannelStatuses(this.#setup, this.#workers, store.queues()),
       inbox: store.inboxSize(),
       firing: this.#muting.countFiring(),
       drill: last,
-      drillOkMs: okMs,
+      lastSuccessfulDrillMs: okMs,
       drillDueMs: dueMs,
       heartbeatsOut: heartbeatsOut?.() ?? [],
       heartbeatsIn: heartbeatsIn?.status() ?? [],
@@ -218,18 +237,18 @@ export class AlertPath implements Alerting {
   }
 
   list(query: IncidentQuery): readonly Incident[] {
-    return this.#parts.store.listIncidents(query)
+    return this.#deps.store.listIncidents(query)
   }
 
   formerGuests(): Readonly<Record<string, readonly string[]>> {
     // Like `silences`, this only reads, and must not be mistaken for proof that the store is writable.
-    const done = this.#parts.store.transact((rows) => formerGuestsOf(readRecords(rows)))
-    return done.ok ? done.value : {}
+    const result = this.#deps.store.transact((rows) => collectFormerGuests(readRecords(rows)))
+    return result.ok ? result.value : {}
   }
 
   show(id: number): IncidentDetail | undefined {
-    const { store } = this.#parts
-    const done = this.#transactions.run(({ rows }) => {
+    const { store } = this.#deps
+    const result = this.#transactions.run(({ rows }) => {
       const [incident] = rows.incidents([id])
       return (
         incident && {
@@ -239,37 +258,42 @@ export class AlertPath implements Alerting {
         }
       )
     })
-    if (!done.ok || done.value === undefined) return undefined
-    return { ...done.value, deliveries: store.listDeliveries({ incident: id, limit: MAX_SHOWN_DELIVERIES }) }
+    if (!result.ok || result.value === undefined) return undefined
+    return { ...result.value, deliveries: store.listDeliveries({ incident: id, limit: MAX_SHOWN_DELIVERIES }) }
   }
 
   deliveries(query: DeliveryQuery): readonly Delivery[] {
-    return this.#parts.store.listDeliveries(query)
+    return this.#deps.store.listDeliveries(query)
   }
 
-  acknowledge(id: number, by: string, comment: string): AlertAnswer {
-    return answerOrStoreFailure(this.#transactions.run((work) => acknowledge(work, id, by, comment)))
+  acknowledge(id: number, by: string, comment: string): AlertingResponse {
+    return unwrapCommandResult(this.#transactions.run((tx) => executeAcknowledge(tx, id, by, comment)))
   }
 
   silences(): readonly Silence[] {
     // The store is accessed without the transaction runner, which would mistake each successful read by the web page
     // for proof that a full disk is writable again.
-    const done = this.#parts.store.transact((rows) => rows.silences(this.#transactions.nowMs()))
-    return done.ok ? done.value : []
+    const result = this.#deps.store.transact((rows) => rows.silences(this.#transactions.nowMs()))
+    return result.ok ? result.value : []
   }
 
-  silence(request: SilenceRequest): AlertAnswer & { readonly id?: number } {
-    return answerOrStoreFailure(this.#transactions.run((work) => silence(work, request)))
+  silence(request: SilenceRequest): AlertingResponse & { readonly id?: number } {
+    return unwrapCommandResult(this.#transactions.run((tx) => executeSilence(tx, request)))
   }
 
-  endSilence(id: number, by: string): AlertAnswer {
-    return answerOrStoreFailure(this.#transactions.run((work) => endSilence(work, id, by)))
+  endSilence(id: number, by: string): AlertingResponse {
+    return unwrapCommandResult(this.#transactions.run((tx) => executeEndSilence(tx, id, by)))
   }
 
-  replay(which: { readonly ids?: readonly number[]; readonly channel?: string }, by: string): AlertAnswer {
-    return replay(
-      { store: this.#parts.store, ledger: this.#transactions, setup: this.#setup, observe: this.#observer.observe },
-      which,
+  replay(filter: { readonly ids?: readonly number[]; readonly channel?: string }, by: string): AlertingResponse {
+    return executeReplay(
+      {
+        store: this.#deps.store,
+        ledger: this.#transactions,
+        setup: this.#setup,
+        observe: this.#healthReporter.observe,
+      },
+      filter,
       by,
     )
   }
@@ -283,26 +307,26 @@ export class AlertPath implements Alerting {
   }
 
   relayStates(keys: readonly string[]): Readonly<Record<string, EventDeliveryState>> {
-    const done = this.#transactions.run(({ rows }) =>
-      keys.slice(0, MAX_RELAY_KEYS).map((key) => [key, rows.keyState(key)] as const),
+    const result = this.#transactions.run(({ rows }) =>
+      keys.slice(0, MAX_RELAY_KEYS).map((key) => [key, rows.getEventDeliveryState(key)] as const),
     )
     // If the lookup fails, no event is reported as delivered, so the other relay delivers the events itself.
-    return Object.fromEntries(done.ok ? done.value : [])
+    return Object.fromEntries(result.ok ? result.value : [])
   }
 
-  countHook(hook: string, result: string): void {
+  countWebhookResult(hook: string, result: string): void {
     this.#hookCounts.count(hook, result)
   }
 
   async #run(): Promise<void> {
-    const { clock } = this.#parts
+    const { clock } = this.#deps
     for (;;) {
-      const kept = recoverState(this.#transactions, this.#parts.store, this.#removedChannels)
-      if (kept !== undefined) {
+      const recovered = recoverState(this.#transactions, this.#deps.store, this.#removedChannels)
+      if (recovered !== undefined) {
         this.#started = true
         this.#dispatcher.drainInbox()
-        this.#workers.applySetup(this.#setup, kept.channels)
-        this.#drills.start(kept.drill)
+        this.#workers.applySetup(this.#setup, recovered.channels)
+        this.#drills.start(recovered.drill)
         this.#resolveStaleChannelAlerts()
         break
       }
@@ -317,17 +341,19 @@ export class AlertPath implements Alerting {
    * recovery.
    */
   #resolveStaleChannelAlerts(): void {
-    const dead = new Set(this.#parts.store.queues().flatMap((queue) => (queue.dead > 0 ? [queue.channel] : [])))
+    const channelsWithDeadLetters = new Set(
+      this.#deps.store.queues().flatMap((queue) => (queue.dead > 0 ? [queue.channel] : [])),
+    )
     for (const { name: channel } of this.#setup.policy.channels) {
       if (this.#workers.get(channel)?.health.told !== true) {
-        this.#observer.observe({
+        this.#healthReporter.observe({
           code: 'channel-works',
           channel,
           sentence: `The channel ${channel} has no known failures.`,
         })
       }
-      if (!dead.has(channel)) {
-        this.#observer.observe({
+      if (!channelsWithDeadLetters.has(channel)) {
+        this.#healthReporter.observe({
           code: 'dead-letter-gone',
           channel,
           sentence: `${channel} has no undelivered messages left.`,
@@ -339,12 +365,12 @@ export class AlertPath implements Alerting {
   #createEffects(): AfterCommitEffects {
     return {
       wakeChannel: (channel, urgent) => this.#workers.wake(channel, urgent),
-      observe: (observation) => this.#observer.observe(observation),
-      lookAgain: (at) => {
-        this.#mutingSweep.ask(at)
+      observe: (observation) => this.#healthReporter.observe(observation),
+      reevaluateMuting: (offset) => {
+        this.#mutingSweep.ask(offset)
         this.#dispatcher.wake()
       },
-      canaryReturned: (update: AlertUpdate) => this.#testMessageSender.handleReturnedAlert(update),
+      onDrillAlertReceived: (update: AlertUpdate) => this.#testMessageSender.handleReturnedAlert(update),
     }
   }
 }
@@ -357,16 +383,21 @@ const MAX_QUIET_HOURS_MS = 90_000_000
  * Recovers the state of the previous process: it requeues interrupted deliveries and clamps implausible due times.
  * Returns undefined if the store is not writable yet.
  */
-function recoverState(ledger: TransactionRunner, store: AlertStore, gone: RemovedChannels): RecoveredState | undefined {
-  const done = ledger.run((work) => {
-    const { rows, nowMs } = work
-    rows.requeueSending(nowMs)
-    rows.clampDue(nowMs, dueTimeLimits(work))
-    return { channels: new Map(rows.kept('channel')), drill: rows.kept('drill')[0]?.[1], setup: work.setup }
+function recoverState(
+  transactions: TransactionRunner,
+  store: AlertStore,
+  removedChannels: RemovedChannels,
+): RecoveredState | undefined {
+  const result = transactions.run((tx) => {
+    const { rows, nowMs } = tx
+    rows.requeueInFlightDeliveries(nowMs)
+    rows.clampDueTimes(nowMs, computeDueTimeLimits(tx))
+    return { channels: new Map(rows.kept('channel')), drill: rows.kept('drill')[0]?.[1], setup: tx.setup }
   })
-  if (!done.ok) return undefined
-  const { channels, drill, setup } = done.value
-  for (const { channel, queued } of store.queues()) if (queued > 0 && !setup.isThere(channel)) gone.add(channel)
+  if (!result.ok) return undefined
+  const { channels, drill, setup } = result.value
+  for (const { channel, queued } of store.queues())
+    if (queued > 0 && !setup.isPresent(channel)) removedChannels.add(channel)
   return { channels, drill }
 }
 
@@ -375,7 +406,7 @@ function recoverState(ledger: TransactionRunner, store: AlertStore, gone: Remove
  * because they would be delayed if the clock was set back while the daemon was down. A backoff that a notification
  * service requested is stored with the channel instead.
  */
-function dueTimeLimits({ setup }: AlertTransaction): DueTimeLimits {
+function computeDueTimeLimits({ setup }: AlertTransaction): DueTimeLimits {
   const { policy, relayWaitMs } = setup
   return {
     deliveryMs: 0,
@@ -387,15 +418,15 @@ function dueTimeLimits({ setup }: AlertTransaction): DueTimeLimits {
 }
 
 /** Returns the status of every configured channel, and of removed channels that still have messages. */
-function channelStatuses(
+function listChannelStatuses(
   setup: AlertingSetup,
   workers: ChannelWorkerPool,
   queues: readonly ChannelQueue[],
 ): AlertingStatus['channels'] {
-  const queueOf = new Map(queues.map((queue) => [queue.channel, queue]))
-  const names = [...new Set([...setup.policy.channels.map(({ name }) => name), ...queueOf.keys()])]
+  const queuesByChannel = new Map(queues.map((queue) => [queue.channel, queue]))
+  const names = [...new Set([...setup.policy.channels.map(({ name }) => name), ...queuesByChannel.keys()])]
   return names.flatMap((channel): ChannelStatus[] => {
-    const queue = queueOf.get(channel) ?? { channel, queued: 0, dead: 0 }
+    const queue = queuesByChannel.get(channel) ?? { channel, queued: 0, dead: 0 }
     const policy = setup.channel(channel)
     if (policy === undefined && queue.queued + queue.dead === 0) return []
     const worker = workers.get(channel)

@@ -3,24 +3,24 @@ import type { Clock } from '../../ports/clock.ts'
 import type { FirstChannelBackfill, RemovedChannels } from './delivery/dead-letters.ts'
 import { expireDeliveries } from './delivery/dead-letters.ts'
 import type { Relay } from './delivery/relay.ts'
+import type { AlertObservation, LogLevel } from './deps.ts'
 import { type FlushResult, flushDueGroups } from './grouping/groups.ts'
 import { escalateDueNotifications } from './grouping/notifications.ts'
 import { InboxProcessor } from './intake/inbox.ts'
 import type { MutingSweep } from './intake/incidents.ts'
 import { sendDueReminders } from './intake/incidents.ts'
-import type { AlertTransaction } from './ledger.ts'
-import { STORE_RETRY_MS, type TransactionRunner } from './ledger.ts'
-import type { AlertObservation, LogLevel } from './parts.ts'
-import { ProblemFollower } from './problems/follow.ts'
+import { ProblemTracker } from './problems/tracker.ts'
 import { Sleeper } from './sleeper.ts'
+import type { AlertTransaction } from './transaction-runner.ts'
+import { STORE_RETRY_MS, type TransactionRunner } from './transaction-runner.ts'
 
-export type DispatcherParts = {
+export type DispatcherDeps = {
   readonly clock: Clock
   readonly ledger: TransactionRunner
   readonly relay: Relay
   readonly sweep: MutingSweep
   readonly gone: RemovedChannels
-  readonly firstChannel: FirstChannelBackfill
+  readonly firstChannelBackfill: FirstChannelBackfill
   readonly observe: (observation: AlertObservation) => void
   readonly log: (level: LogLevel, sentence: string) => void
 }
@@ -38,36 +38,36 @@ const MAX_SLEEP_MS = 3_600_000
 
 type IterationResult = 'more' | 'done' | 'unwritable'
 /** One step of the dispatch loop. It returns true if it has more work. */
-type DispatchStep = (work: AlertTransaction) => boolean
+type DispatchStep = (tx: AlertTransaction) => boolean
 
 /**
  * Moves alerts from the inbox to the channel queues. It works in batches of a few milliseconds and yields to the event
  * loop between them. An internal error in one step does not stop the others.
  */
 export class Dispatcher {
-  readonly #parts: DispatcherParts
+  readonly #deps: DispatcherDeps
   readonly #sleeper: Sleeper
   readonly #inbox: InboxProcessor
-  readonly #problems = new ProblemFollower()
+  readonly #problems = new ProblemTracker()
   readonly #steps: readonly (readonly [string, DispatchStep])[]
   readonly #internalErrors = new Set<string>()
   #closed = false
 
-  constructor(parts: DispatcherParts) {
-    this.#parts = parts
-    this.#sleeper = new Sleeper(parts.clock)
-    this.#inbox = new InboxProcessor(parts.clock)
+  constructor(deps: DispatcherDeps) {
+    this.#deps = deps
+    this.#sleeper = new Sleeper(deps.clock)
+    this.#inbox = new InboxProcessor(deps.clock)
     this.#steps = [
-      ['silences', (work) => parts.sweep.readSilences(work)],
-      ['inbox', (work) => this.#inbox.take(work)],
-      ['flush', (work) => this.#flush(work)],
+      ['silences', (tx) => deps.sweep.readSilences(tx)],
+      ['inbox', (tx) => this.#inbox.take(tx)],
+      ['flush', (tx) => this.#flush(tx)],
       ['next-steps', escalateDueNotifications],
       ['expiries', expireDeliveries],
       ['reminders', sendDueReminders],
-      ['muted', (work) => parts.sweep.look(work)],
-      ['problems', (work) => this.#problems.look(work)],
-      ['gone-channels', (work) => parts.gone.deadLetterNextBatch(work)],
-      ['first-channel', (work) => parts.firstChannel.report(work)],
+      ['muted', (tx) => deps.sweep.inspect(tx)],
+      ['problems', (tx) => this.#problems.inspect(tx)],
+      ['gone-channels', (tx) => deps.gone.deadLetterNextBatch(tx)],
+      ['first-channel', (tx) => deps.firstChannelBackfill.report(tx)],
     ]
   }
 
@@ -85,18 +85,18 @@ export class Dispatcher {
    * to be sent. The amount of work is limited, so that a full inbox cannot delay delivery.
    */
   drainInbox(): void {
-    for (let turn = 0; turn < MAX_STARTUP_BATCHES; turn += 1) {
-      if (this.#runSeparately('inbox', (work) => this.#inbox.take(work)) !== 'more') return
+    for (let iteration = 0; iteration < MAX_STARTUP_BATCHES; iteration += 1) {
+      if (this.#runSeparately('inbox', (tx) => this.#inbox.take(tx)) !== 'more') return
     }
   }
 
   async run(): Promise<void> {
     while (!this.#closed) {
       this.#sleeper.arm()
-      const turn = await this.#runAllSteps()
+      const iteration = await this.#runAllSteps()
       if (this.#closed) return
-      if (turn === 'more') await setImmediate()
-      else await this.#sleeper.sleep(turn === 'done' ? this.#timeUntilNextDueMs() : STORE_RETRY_MS)
+      if (iteration === 'more') await setImmediate()
+      else await this.#sleeper.sleep(iteration === 'done' ? this.#timeUntilNextDueMs() : STORE_RETRY_MS)
     }
   }
 
@@ -105,22 +105,22 @@ export class Dispatcher {
    * progress.
    */
   async #runAllSteps(): Promise<IterationResult> {
-    const { ledger } = this.#parts
+    const { ledger } = this.#deps
     try {
-      const done = await ledger.runBatched((work) => this.#steps.map(([, slice]) => slice(work)))
-      if (!done.ok) return 'unwritable'
-      return done.value.includes(true) ? 'more' : 'done'
+      const result = await ledger.runBatched((tx) => this.#steps.map(([, step]) => step(tx)))
+      if (!result.ok) return 'unwritable'
+      return result.value.includes(true) ? 'more' : 'done'
     } catch {
-      const turns = this.#steps.map(([name, slice]) => this.#runSeparately(name, slice))
-      return turns.find((turn) => turn === 'unwritable') ?? (turns.includes('more') ? 'more' : 'done')
+      const results = this.#steps.map(([name, step]) => this.#runSeparately(name, step))
+      return results.find((iteration) => iteration === 'unwritable') ?? (results.includes('more') ? 'more' : 'done')
     }
   }
 
-  #runSeparately(name: string, slice: DispatchStep): IterationResult {
+  #runSeparately(name: string, step: DispatchStep): IterationResult {
     try {
-      const done = this.#parts.ledger.run(slice)
-      if (!done.ok) return 'unwritable'
-      return done.value ? 'more' : 'done'
+      const result = this.#deps.ledger.run(step)
+      if (!result.ok) return 'unwritable'
+      return result.value ? 'more' : 'done'
     } catch (error) {
       const row = name === 'inbox' ? this.#inbox.failed() : undefined
       if (row !== 'looking') this.#reportInternalError(row === undefined ? name : `inbox row ${row}`, error)
@@ -128,33 +128,33 @@ export class Dispatcher {
     }
   }
 
-  #flush(work: AlertTransaction): boolean {
-    const { relay } = this.#parts
-    const { ask, more }: FlushResult = flushDueGroups(work, relay)
-    if (ask.length > 0) work.after(() => void relay.ask(ask).then(() => this.wake()))
+  #flush(tx: AlertTransaction): boolean {
+    const { relay } = this.#deps
+    const { ask, more }: FlushResult = flushDueGroups(tx, relay)
+    if (ask.length > 0) tx.after(() => void relay.ask(ask).then(() => this.wake()))
     return more
   }
 
   #timeUntilNextDueMs(): number {
     let dueMs: number | undefined
     try {
-      const due = this.#parts.ledger.run((work) => work.rows.nextDueMs(work.nowMs))
+      const due = this.#deps.ledger.run((tx) => tx.rows.nextDueMs(tx.nowMs))
       if (!due.ok) return STORE_RETRY_MS
       dueMs = due.value
     } catch (error) {
       this.#reportInternalError('next-due', error)
     }
-    const inMs = dueMs === undefined ? MAX_SLEEP_MS : dueMs - this.#parts.ledger.nowMs()
-    return Math.max(MIN_SLEEP_MS, Math.min(MAX_SLEEP_MS, inMs, this.#problems.sleepMs))
+    const delayMs = dueMs === undefined ? MAX_SLEEP_MS : dueMs - this.#deps.ledger.nowMs()
+    return Math.max(MIN_SLEEP_MS, Math.min(MAX_SLEEP_MS, delayMs, this.#problems.sleepMs))
   }
 
   /** Reports an internal error only once per dispatch step, because it would recur on every iteration. */
-  #reportInternalError(what: string, error: unknown): void {
-    const words = error instanceof Error ? (error.stack ?? error.message) : String(error)
-    if (this.#internalErrors.has(what)) return
-    this.#internalErrors.add(what)
-    this.#parts.log('error', `Internal error in alert processing (${what}): ${words}`)
-    const sentence = `An internal error occurred in one step of alert processing (${what}). The other steps are still running. Please report this, with the details from the log.`
-    this.#parts.observe({ code: 'alert-path-mistake', sentence })
+  #reportInternalError(stepName: string, error: unknown): void {
+    const details = error instanceof Error ? (error.stack ?? error.message) : String(error)
+    if (this.#internalErrors.has(stepName)) return
+    this.#internalErrors.add(stepName)
+    this.#deps.log('error', `Internal error in alert processing (${stepName}): ${details}`)
+    const sentence = `An internal error occurred in one step of alert processing (${stepName}). The other steps are still running. Please report this, with the details from the log.`
+    this.#deps.observe({ code: 'alert-path-mistake', sentence })
   }
 }

@@ -1,11 +1,11 @@
 import { describe, expect, test } from 'vitest'
-import { AlertBench } from '../testing/alert-bench.ts'
-import { refusedWith } from '../testing/alert-channel.ts'
+import { fakeSendFailure } from '../testing/alert-channel.ts'
+import { AlertHarness } from '../testing/alert-harness.ts'
 import { alertUpdate, MINUTE } from '../testing/alert-samples.ts'
 
 describe('an internal error', () => {
   test('an internal error in one inbox row is reported and does not block the others', async () => {
-    const bench = await new AlertBench().start()
+    const bench = await new AlertHarness().start()
     const broken = { ...alertUpdate('Broken'), annotations: undefined as never }
     await bench.path.accept([alertUpdate('One')])
     await bench.path.accept([broken])
@@ -18,8 +18,8 @@ describe('an internal error', () => {
   })
 
   test('a message that causes an internal error is set aside', async () => {
-    const bench = await new AlertBench().start()
-    bench.channel('chat').answer = () => refusedWith('unreachable')
+    const bench = await new AlertHarness().start()
+    bench.channel('chat').answer = () => fakeSendFailure('unreachable')
     await bench.take(alertUpdate('Broken'))
     const broken = { ...bench.incident('Broken'), annotations: undefined as never }
     bench.store.transact((rows) => rows.updateIncident(broken))

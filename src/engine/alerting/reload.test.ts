@@ -1,7 +1,7 @@
 import { describe, expect, test } from 'vitest'
 import { configuredChannels } from '../../ports/alerting.ts'
-import { AlertBench } from '../testing/alert-bench.ts'
-import { FakeChannel, refusedWith } from '../testing/alert-channel.ts'
+import { FakeChannel, fakeSendFailure } from '../testing/alert-channel.ts'
+import { AlertHarness } from '../testing/alert-harness.ts'
 import { alertPolicy, alertUpdate, channelPolicy, HOUR, MINUTE, receiverPolicy } from '../testing/alert-samples.ts'
 
 const CHANNELS = [channelPolicy('chat'), channelPolicy('mail'), channelPolicy('siren', { local: true })]
@@ -9,8 +9,8 @@ const POLICY = { channels: CHANNELS, receivers: [receiverPolicy('all', { chain: 
 
 describe('a reload', () => {
   test('messages queued for a removed channel escalate to the next step', async () => {
-    const bench = await new AlertBench({ policy: POLICY }).start()
-    bench.channel('chat').answer = () => refusedWith('unreachable')
+    const bench = await new AlertHarness({ policy: POLICY }).start()
+    bench.channel('chat').answer = () => fakeSendFailure('unreachable')
     await bench.take(alertUpdate('HostDown'))
     const without = { ...bench.policy, channels: CHANNELS.slice(1) }
     bench.path.reconfigure({ policy: without, channels: [bench.channel('mail'), bench.channel('siren')] })
@@ -32,7 +32,7 @@ describe('a reload', () => {
   })
 
   test('removing the last channel of a receiver leaves dead letters that can be sent later', async () => {
-    const bench = await new AlertBench().start()
+    const bench = await new AlertHarness().start()
     bench.path.reconfigure({ policy: { ...bench.policy, channels: [] }, channels: [] })
     await bench.take(alertUpdate('HostDown'))
     expect(bench.path.deliveries({ states: ['dead'], limit: 9 })).toMatchObject([{ channel: 'chat' }])
@@ -46,11 +46,11 @@ describe('a reload', () => {
   })
 
   test('a channel that was removed while the daemon was down is noticed at startup', async () => {
-    const bench = await new AlertBench({ policy: POLICY }).start()
-    bench.channel('chat').answer = () => refusedWith('unreachable')
+    const bench = await new AlertHarness({ policy: POLICY }).start()
+    bench.channel('chat').answer = () => fakeSendFailure('unreachable')
     await bench.take(alertUpdate('HostDown'))
     await bench.stop()
-    const next = await new AlertBench({
+    const next = await new AlertHarness({
       store: bench.store,
       clock: bench.clock,
       policy: { ...POLICY, channels: CHANNELS.slice(1) },
@@ -61,7 +61,7 @@ describe('a reload', () => {
   })
 
   test('removing a channel withdraws the messages that it would keep repeating', async () => {
-    const bench = new AlertBench({ policy: POLICY })
+    const bench = new AlertHarness({ policy: POLICY })
     const chat = bench.channel('chat')
     chat.edits = 'end'
     await bench.start()
@@ -80,8 +80,8 @@ describe('a reload', () => {
   })
 
   test('a reload replaces a channel between two messages and retries it at once', async () => {
-    const bench = await new AlertBench().start()
-    bench.channel('chat').answer = () => refusedWith('credentials-refused')
+    const bench = await new AlertHarness().start()
+    bench.channel('chat').answer = () => fakeSendFailure('credentials-refused')
     await bench.take(alertUpdate('HostDown'))
     await bench.pass(HOUR)
     const fresh = new FakeChannel('chat')
@@ -94,7 +94,7 @@ describe('a reload', () => {
   })
 
   test('a reload closes a channel only after its message in flight has finished', async () => {
-    const bench = await new AlertBench().start()
+    const bench = await new AlertHarness().start()
     let arrive: () => void = () => undefined
     bench.channel('chat').answer = () => new Promise((resolve) => (arrive = () => resolve(undefined)))
     await bench.take(alertUpdate('HostDown'))
@@ -112,7 +112,7 @@ describe('a reload', () => {
   })
 
   test('events held for a removed receiver are routed to the new receiver', async () => {
-    const bench = await new AlertBench({ policy: { groupWaitMs: 30_000 } }).start()
+    const bench = await new AlertHarness({ policy: { groupWaitMs: 30_000 } }).start()
     await bench.take(alertUpdate('HostDown'))
     const policy = alertPolicy({
       receivers: [receiverPolicy('new')],
@@ -125,7 +125,7 @@ describe('a reload', () => {
   })
 
   test('enabling reminders also covers alerts that already fire', async () => {
-    const bench = await new AlertBench().start()
+    const bench = await new AlertHarness().start()
     await bench.take(alertUpdate('HostDown', { startsMs: bench.wallMs }))
     bench.path.reconfigure({
       policy: { ...bench.policy, remindEveryMs: 4 * HOUR },
@@ -142,7 +142,7 @@ describe('the first channel', () => {
   const somebody = alertPolicy()
 
   test('the first channel immediately receives each firing alert once, and no resolved ones', async () => {
-    const bench = await new AlertBench({ policy: nobody }).start()
+    const bench = await new AlertHarness({ policy: nobody }).start()
     await bench.take(alertUpdate('HostDown'), alertUpdate('Disk'))
     await bench.take(alertUpdate('HostDown', { status: 'resolved' }), alertUpdate('Old', { severity: 'warning' }))
     expect(configuredChannels(bench.path.status())).toEqual([])
@@ -160,10 +160,10 @@ describe('the first channel', () => {
   })
 
   test('a first channel that was added while the daemon was down also receives the firing alerts', async () => {
-    const bench = await new AlertBench({ policy: nobody }).start()
+    const bench = await new AlertHarness({ policy: nobody }).start()
     await bench.take(...Array.from({ length: 120 }, (_, index) => alertUpdate(`Disk${index}`)))
     await bench.stop()
-    const next = await new AlertBench({ store: bench.store, clock: bench.clock, policy: somebody }).start()
+    const next = await new AlertHarness({ store: bench.store, clock: bench.clock, policy: somebody }).start()
     await next.pass(MINUTE)
     expect(new Set(next.channel('chat').received).size).toBe(120)
     expect(next.channel('chat').received).toHaveLength(120)

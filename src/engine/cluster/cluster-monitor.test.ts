@@ -1,15 +1,15 @@
 import { afterEach, describe, expect, it } from 'vitest'
 import {
   buildClusterViews,
-  config,
+  buildGuestConfig,
   guest,
   nodeStatus,
-  read,
   storage,
   type TestClusterSpec,
   task,
+  timedReading,
 } from '../../core/cluster/testing/lab.ts'
-import { EMPTY_SNAPSHOT, feedsOf, initialState } from '../../core/state/initial.ts'
+import { EMPTY_SNAPSHOT, getClusterFeeds, initialState } from '../../core/state/initial.ts'
 import type { Event, Input, Snapshot } from '../../core/state/types.ts'
 import { DeviceQueues } from '../device-queues.ts'
 import { Engine } from '../engine.ts'
@@ -17,7 +17,7 @@ import { FakeBreadcrumbs, FakeDevice, FakeJournal, FakeProber, POLICY } from '..
 import { ManualClock } from '../testing/manual-clock.ts'
 import { createTestRunner } from '../testing/runner.ts'
 import { ClusterMonitor } from './cluster-monitor.ts'
-import type { ClusterMonitorParts } from './parts.ts'
+import type { ClusterMonitorDeps } from './deps.ts'
 import { ScriptedWatch } from './testing/scripted-watch.ts'
 
 const left: (() => Promise<void> | void)[] = []
@@ -32,7 +32,7 @@ type SetUp = {
   readonly spec?: TestClusterSpec
   readonly startMissed?: boolean
   readonly snapshot?: Snapshot
-  readonly parts?: Partial<ClusterMonitorParts>
+  readonly parts?: Partial<ClusterMonitorDeps>
 }
 
 /** Creates a monitor that feeds the real core. */
@@ -54,15 +54,15 @@ function setUp({ spec = {}, startMissed = false, snapshot = EMPTY_SNAPSHOT, part
   const monitor = new ClusterMonitor(
     {
       clock,
-      feed: (input) => {
+      dispatch: (input) => {
         fed.push(input)
-        engine.feed(input)
+        engine.dispatch(input)
       },
-      feeds: () => feedsOf(engine.state),
+      feeds: () => getClusterFeeds(engine.state),
       alerts: () => engine.state.alerts,
-      hostsOf: () => [{ name: 'pve1', address: '10.0.0.1' }],
+      listClusterHosts: () => [{ name: 'pve1', address: '10.0.0.1' }],
       ownAddresses: () => [],
-      holdsGuests: () => false,
+      isGuestStartBlocked: () => false,
       actions: createTestRunner({ clock, watches: () => [watch] }),
       ...parts,
     },
@@ -91,7 +91,7 @@ const without3 = { sees: ['pve1', 'pve2'] }
 const dead3: TestClusterSpec = { specs: { pve1: without3, pve2: without3, pve3: { noReply: true } } }
 const stopped: TestClusterSpec = {
   guests: [guest(100, 'pve2', { status: 'stopped' })],
-  configs: { 'qemu/100': config() },
+  configs: { 'qemu/100': buildGuestConfig() },
 }
 
 describe('the input for the guards', () => {
@@ -99,13 +99,13 @@ describe('the input for the guards', () => {
     const noReply = { noReply: true }
     const { monitor, engine } = setUp({ spec: { specs: { pve1: noReply, pve2: noReply, pve3: noReply } } })
     monitor.start()
-    expect(feedsOf(engine.state)).toMatchObject({ peers: {}, peersConfigured: ['home'] })
+    expect(getClusterFeeds(engine.state)).toMatchObject({ peers: {}, peersConfigured: ['home'] })
   })
 
   it('the guards are told the members of the cluster', () => {
     const { monitor, engine } = setUp()
     monitor.start()
-    expect(feedsOf(engine.state)).toMatchObject({ peers: { home: { members: ['pve1'], quorate: true } } })
+    expect(getClusterFeeds(engine.state)).toMatchObject({ peers: { home: { members: ['pve1'], quorate: true } } })
   })
 
   it('the peer view follows changes within a second, at most once per second', async () => {
@@ -118,7 +118,7 @@ describe('the input for the guards', () => {
     await clock.pass(999)
     expect(fed.length).toBe(before)
     await clock.pass(1)
-    expect(feedsOf(engine.state).peers.home?.members).toEqual([])
+    expect(getClusterFeeds(engine.state).peers.home?.members).toEqual([])
     expect(fed.slice(before).filter(({ kind }) => kind === 'fed')).toHaveLength(1)
   })
 
@@ -126,7 +126,7 @@ describe('the input for the guards', () => {
     const { monitor, engine, live, fed, clock } = setUp()
     monitor.start()
     await live({}, 60)
-    const at = feedsOf(engine.state).peers.home?.at
+    const at = getClusterFeeds(engine.state).peers.home?.at
     expect(clock.now().monoMs - (at?.monoMs ?? 0)).toBeLessThanOrEqual(20_000)
     expect(fed.filter(({ kind }) => kind === 'fed').length).toBeLessThanOrEqual(8)
   })
@@ -134,9 +134,9 @@ describe('the input for the guards', () => {
   it('the peer view reports no quorum once the last view is stale', async () => {
     const { monitor, engine, clock } = setUp()
     monitor.start()
-    expect(feedsOf(engine.state).peers.home?.quorate).toBe(true)
+    expect(getClusterFeeds(engine.state).peers.home?.quorate).toBe(true)
     await clock.pass(61_000)
-    expect(feedsOf(engine.state).peers.home).toMatchObject({ quorate: false, members: [] })
+    expect(getClusterFeeds(engine.state).peers.home).toMatchObject({ quorate: false, members: [] })
   })
 })
 
@@ -176,7 +176,7 @@ describe('alerts', () => {
     monitor.start()
     await live(stopped, 600)
     expect(fed.filter((input) => input.kind === 'observed' && input.holds)).toHaveLength(1)
-    await live({ guests: [guest(100, 'pve2')], configs: { 'qemu/100': config() } }, 60)
+    await live({ guests: [guest(100, 'pve2')], configs: { 'qemu/100': buildGuestConfig() } }, 60)
     expect(fed.filter((input) => input.kind === 'observed' && !input.holds)).toHaveLength(1)
   })
 
@@ -224,7 +224,7 @@ describe('alerts', () => {
 
   it('no cluster alert fires for a host that is down on purpose', async () => {
     const { monitor, live, inbox } = setUp({
-      parts: { hostsInHands: () => ['pve3'], hostsOf: () => [{ name: 'pve3', address: 'x' }] },
+      parts: { hostsOutOfService: () => ['pve3'], listClusterHosts: () => [{ name: 'pve3', address: 'x' }] },
     })
     monitor.start()
     await live(dead3, 300)
@@ -237,11 +237,11 @@ const ABORTED = { ok: false, code: 'aborted', sentence: 'Given up.' } as const
 describe('guests that did not start at boot', () => {
   const missed: TestClusterSpec = {
     guests: [guest(101, 'pve1', { status: 'stopped' }), guest(102, 'pve1', { status: 'stopped' })],
-    configs: { 'qemu/101': config({ order: 2 }), 'qemu/102': config({ order: 1, upS: 20 }) },
+    configs: { 'qemu/101': buildGuestConfig({ order: 2 }), 'qemu/102': buildGuestConfig({ order: 1, upS: 20 }) },
     storages: [storage('pve1', 'local')],
   }
   const booted = (clock: ManualClock) => (): TestClusterSpec => {
-    const own = read(nodeStatus({ uptimeS: 400, bootId: 'boot-2' }), 5, clock.now())
+    const own = timedReading(nodeStatus({ uptimeS: 400, bootId: 'boot-2' }), 5, clock.now())
     return { ...missed, specs: { pve1: { view: { own } } } }
   }
 
@@ -259,11 +259,11 @@ describe('guests that did not start at boot', () => {
   it('a missed guest waits while its node is held, even if the hold begins during the check', async () => {
     let asked = 0
     let isReleased = false
-    const holdsGuests = () => {
+    const isGuestStartBlocked = () => {
       asked += 1
       return asked > 1 && !isReleased
     }
-    const { monitor, live, watch, clock } = setUp({ startMissed: true, parts: { holdsGuests } })
+    const { monitor, live, watch, clock } = setUp({ startMissed: true, parts: { isGuestStartBlocked } })
     monitor.start()
     await live(booted(clock), 120)
     expect(watch.started).toEqual([])

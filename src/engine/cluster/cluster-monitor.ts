@@ -1,13 +1,13 @@
 import type { ClusterInputs } from '../../core/checks/frame/context.ts'
-import type { CheckedSource } from '../../core/checks/frame/judge.ts'
+import type { SourceCheckResults } from '../../core/checks/frame/evaluate.ts'
 import type { ClusterModel } from '../../core/cluster/model-types.ts'
-import type { PeersView } from '../../core/state/types.ts'
-import { type At, elapsedMs, later, reached } from '../../core/time.ts'
+import type { ClusterPeerStatus } from '../../core/state/types.ts'
+import { addMs, elapsedMs, type Instant, isReached } from '../../core/time.ts'
 import type { BackupServer, CheckData } from '../../ports/check-source.ts'
 import { WakeTimer } from '../wake-timer.ts'
+import type { ClusterMonitorDeps, MonitoredCluster } from './deps.ts'
 import { ObservedAlerts } from './observed-alerts.ts'
-import type { ClusterMonitorParts, MonitoredCluster } from './parts.ts'
-import { PeersFeed } from './peers-feed.ts'
+import { PeerStatusPublisher } from './peer-status-publisher.ts'
 import { WatchedBackupServer } from './watched-backup-server.ts'
 import { WatchedCluster } from './watched-cluster.ts'
 
@@ -22,24 +22,24 @@ const MAX_EVALUATION_INTERVAL_MS = 5_000
  * earlier configuration.
  */
 export class ClusterMonitor implements CheckData {
-  readonly #parts: ClusterMonitorParts
+  readonly #deps: ClusterMonitorDeps
   readonly #alerts: ObservedAlerts
-  readonly #peers: PeersFeed
+  readonly #peers: PeerStatusPublisher
   readonly #timer: WakeTimer
   #configuredClusters: readonly MonitoredCluster[]
   #clusters: readonly WatchedCluster[] = []
   #backupServers: readonly WatchedBackupServer[] = []
-  #evaluatedAt: At | undefined
+  #evaluatedAt: Instant | undefined
   #running = false
   /** True while an evaluation is scheduled because the cluster's state has changed. */
   #evaluationScheduled = false
 
-  constructor(parts: ClusterMonitorParts, clusters: readonly MonitoredCluster[]) {
-    this.#parts = parts
+  constructor(deps: ClusterMonitorDeps, clusters: readonly MonitoredCluster[]) {
+    this.#deps = deps
     this.#configuredClusters = clusters
-    this.#alerts = new ObservedAlerts(parts)
-    this.#peers = new PeersFeed(parts)
-    this.#timer = new WakeTimer(parts.clock, () => this.#evaluateClusters())
+    this.#alerts = new ObservedAlerts(deps)
+    this.#peers = new PeerStatusPublisher(deps)
+    this.#timer = new WakeTimer(deps.clock, () => this.#evaluateClusters())
   }
 
   /** Starts monitoring. Call it after the core has started. */
@@ -56,15 +56,15 @@ export class ClusterMonitor implements CheckData {
     this.#configuredClusters = clusters
     this.#alerts.forget()
     if (!this.#running) return
-    const old = this.#clusters
+    const previous = this.#clusters
     this.#setClusters(clusters)
-    await Promise.all(old.filter((each) => !this.#clusters.includes(each)).map((gone) => gone.close()))
+    await Promise.all(previous.filter((source) => !this.#clusters.includes(source)).map((removed) => removed.close()))
   }
 
   async close(): Promise<void> {
     this.#running = false
     this.#timer.cancel()
-    await Promise.all([...this.#clusters, ...this.#backupServers].map((each) => each.close()))
+    await Promise.all([...this.#clusters, ...this.#backupServers].map((source) => source.close()))
   }
 
   /**
@@ -72,34 +72,37 @@ export class ClusterMonitor implements CheckData {
    * object as before. Call this after `start`.
    */
   async useBackupServers(servers: readonly BackupServer[]): Promise<void> {
-    const old = this.#backupServers
+    const previous = this.#backupServers
     const clusters = () => this.#clusters.map((cluster) => cluster.lastModel())
     this.#backupServers = servers.map(
       (server) =>
-        old.find((each) => each.server === server) ?? new WatchedBackupServer(server, this.#parts.clock, clusters),
+        previous.find((source) => source.server === server) ??
+        new WatchedBackupServer(server, this.#deps.clock, clusters),
     )
     this.#alerts.resolveUnmonitored(
       'backup-server',
       servers.map(({ name }) => name),
     )
-    await Promise.all(old.filter((each) => !this.#backupServers.includes(each)).map((gone) => gone.close()))
+    await Promise.all(
+      previous.filter((source) => !this.#backupServers.includes(source)).map((removed) => removed.close()),
+    )
   }
 
-  backupServers(): readonly CheckedSource[] {
+  backupServers(): readonly SourceCheckResults[] {
     return this.#backupServers.map((server) => server.check(this.#sharedInputs()))
   }
 
-  inputsOf(cluster: string): ClusterInputs | undefined {
+  getCheckInputs(cluster: string): ClusterInputs | undefined {
     return this.#clusters.find(({ name }) => name === cluster)?.inputs
   }
 
   /** Passes new journal lines of a node to the checks. */
-  followJournal(cluster: string, node: string, lines: readonly string[]): void {
-    this.#clusters.find(({ name }) => name === cluster)?.followJournal(node, lines)
+  processJournalLines(cluster: string, node: string, lines: readonly string[]): void {
+    this.#clusters.find(({ name }) => name === cluster)?.processJournalLines(node, lines)
   }
 
   #sharedInputs() {
-    return { open: this.#alerts.open(), settings: this.#parts.settings?.() }
+    return { open: this.#alerts.open(), settings: this.#deps.settings?.() }
   }
 
   /** Returns the current model of a cluster, or undefined if it is not monitored. */
@@ -109,9 +112,9 @@ export class ClusterMonitor implements CheckData {
 
   #setClusters(clusters: readonly MonitoredCluster[]): void {
     this.#clusters = clusters.map((cluster) => {
-      const known = this.#clusters.find((each) => each.usesSameWatch(cluster))
-      known?.configure(cluster)
-      return known ?? new WatchedCluster(cluster, this.#parts, () => this.#onClusterChange())
+      const existing = this.#clusters.find((source) => source.usesSameWatch(cluster))
+      existing?.configure(cluster)
+      return existing ?? new WatchedCluster(cluster, this.#deps, () => this.#onClusterChange())
     })
     this.#alerts.resolveUnmonitored(
       'cluster',
@@ -123,40 +126,46 @@ export class ClusterMonitor implements CheckData {
   #onClusterChange(): void {
     if (!this.#running || this.#evaluationScheduled || this.#evaluatedAt === undefined) return
     this.#evaluationScheduled = true
-    this.#timer.setAfter(
-      Math.max(0, MIN_EVALUATION_INTERVAL_MS - elapsedMs(this.#evaluatedAt, this.#parts.clock.now())),
+    this.#timer.scheduleIn(
+      Math.max(0, MIN_EVALUATION_INTERVAL_MS - elapsedMs(this.#evaluatedAt, this.#deps.clock.now())),
     )
   }
 
   #evaluateClusters(): void {
     if (!this.#running) return
-    const now = this.#parts.clock.now()
+    const now = this.#deps.clock.now()
     this.#evaluationScheduled = false
     this.#evaluatedAt = now
-    const shared = this.#sharedInputs()
-    const reviews = this.#clusters.map((cluster) => ({ name: cluster.name, ...cluster.review(shared) }))
-    const peers: Record<string, PeersView> = {}
-    for (const { name, peers: view } of reviews) if (view !== undefined) peers[name] = view
+    const sharedInputs = this.#sharedInputs()
+    const evaluations = this.#clusters.map((cluster) => ({
+      name: cluster.name,
+      ...cluster.evaluateChecks(sharedInputs),
+    }))
+    const peers: Record<string, ClusterPeerStatus> = {}
+    for (const { name, peers: view } of evaluations) if (view !== undefined) peers[name] = view
     // Update the cluster state first, so that the safety guards are current when the alerts are processed.
     this.#peers.put(Object.fromEntries(this.#clusters.map(({ name, endpoints }) => [name, endpoints])), peers)
     this.#alerts.reportFindings(
       [
-        ...reviews.flatMap(({ findings }) => findings),
-        ...this.#backupServers.flatMap((server) => server.review(shared)),
+        ...evaluations.flatMap(({ findings }) => findings),
+        ...this.#backupServers.flatMap((server) => server.evaluateChecks(sharedInputs)),
       ],
-      shared.open,
+      sharedInputs.open,
     )
     this.#scheduleNextEvaluation(
       now,
-      reviews.map(({ wakeAt }) => wakeAt),
+      evaluations.map(({ wakeAt }) => wakeAt),
     )
   }
 
-  #scheduleNextEvaluation(now: At, wakes: readonly (At | undefined)[]): void {
+  #scheduleNextEvaluation(now: Instant, wakeTimes: readonly (Instant | undefined)[]): void {
     // If the cluster changed during this evaluation, the next evaluation is already scheduled.
     if (this.#evaluationScheduled) return
-    const idle = later(now, MAX_EVALUATION_INTERVAL_MS)
-    const next = wakes.reduce<At>((soonest, at) => (at !== undefined && reached(at, soonest) ? at : soonest), idle)
+    const latestAt = addMs(now, MAX_EVALUATION_INTERVAL_MS)
+    const next = wakeTimes.reduce<Instant>(
+      (soonest, at) => (at !== undefined && isReached(at, soonest) ? at : soonest),
+      latestAt,
+    )
     this.#timer.set(next)
   }
 }

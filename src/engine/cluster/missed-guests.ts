@@ -1,23 +1,23 @@
 import type { BootsByNode } from '../../core/cluster/boots.ts'
-import { guestTitle } from '../../core/cluster/guest-duty.ts'
+import { formatGuestName } from '../../core/cluster/guest-state.ts'
 import {
   confirmGuestStart,
   describeLateStart,
   describeSkippedStart,
   type MissedStart,
-  nextMissedStart,
+  planNextGuestStart,
   type StartAttemptsByNode,
 } from '../../core/cluster/missed-starts.ts'
 import type { ClusterModel } from '../../core/cluster/model-types.ts'
-import { asClause } from '../../core/phrase.ts'
-import type { At } from '../../core/time.ts'
+import { asClause } from '../../core/format.ts'
+import type { Instant } from '../../core/time.ts'
 import type { ClusterWatch } from '../../ports/cluster.ts'
-import type { ClusterMonitorParts } from './parts.ts'
+import type { ClusterMonitorDeps } from './deps.ts'
 
 /** Starts the guests of one cluster that failed to start when their node booted, one at a time. */
 export class MissedGuestStarter {
-  readonly #feed: ClusterMonitorParts['feed']
-  readonly #actions: ClusterMonitorParts['actions']
+  readonly #feed: ClusterMonitorDeps['dispatch']
+  readonly #actions: ClusterMonitorDeps['actions']
   readonly #watch: ClusterWatch
   readonly #isStartBlocked: (node: string) => boolean
   readonly #onEnd: () => void
@@ -27,24 +27,24 @@ export class MissedGuestStarter {
 
   constructor(
     watch: ClusterWatch,
-    parts: Pick<ClusterMonitorParts, 'feed' | 'actions' | 'holdsGuests'>,
+    deps: Pick<ClusterMonitorDeps, 'dispatch' | 'actions' | 'isGuestStartBlocked'>,
     onEnd: () => void,
   ) {
     this.#watch = watch
-    this.#feed = parts.feed
-    this.#actions = parts.actions
-    this.#isStartBlocked = (node) => parts.holdsGuests(watch.cluster, node)
+    this.#feed = deps.dispatch
+    this.#actions = deps.actions
+    this.#isStartBlocked = (node) => deps.isGuestStartBlocked(watch.cluster, node)
     this.#onEnd = onEnd
   }
 
   /** Starts the next guest if one is due. Returns the time at which to call again even if nothing changes. */
-  step(model: ClusterModel, boots: BootsByNode): At | undefined {
+  step(model: ClusterModel, boots: BootsByNode): Instant | undefined {
     if (this.#running !== undefined || this.#closing.signal.aborted) return undefined
-    const before = this.#state
-    const { state, start, waitUntil } = nextMissedStart(before, model, boots, this.#isStartBlocked)
+    const previousState = this.#state
+    const { state, start, waitUntil } = planNextGuestStart(previousState, model, boots, this.#isStartBlocked)
     // The start attempt is recorded in advance, so that it counts even if it fails.
     this.#state = state
-    if (start !== undefined) this.#running = this.#checkAndStart(start, model, before)
+    if (start !== undefined) this.#running = this.#checkAndStart(start, model, previousState)
     return waitUntil
   }
 
@@ -53,17 +53,17 @@ export class MissedGuestStarter {
     await this.#running
   }
 
-  async #checkAndStart(start: MissedStart, model: ClusterModel, before: StartAttemptsByNode): Promise<void> {
+  async #checkAndStart(start: MissedStart, model: ClusterModel, previousState: StartAttemptsByNode): Promise<void> {
     const { signal } = this.#closing
     const { guest, node, sinceS } = start
-    const look = await this.#watch.lookAtGuest(guest.id, node, sinceS, signal)
+    const reading = await this.#watch.inspectGuest(guest.id, node, sinceS, signal)
     if (signal.aborted) return
-    const verdict = look.ok
-      ? confirmGuestStart(start, look.value, model)
-      : { is: 'unsure' as const, why: asClause(look.sentence) }
+    const verdict = reading.ok
+      ? confirmGuestStart(start, reading.value, model)
+      : { is: 'unsure' as const, why: asClause(reading.sentence) }
     if (verdict.is === 'locked' || verdict.is === 'unread' || this.#isStartBlocked(node)) {
       // Undo the recorded start attempt, so that the guest is considered again on the next cluster update.
-      this.#state = before
+      this.#state = previousState
       this.#running = undefined
       return
     }
@@ -86,7 +86,7 @@ export class MissedGuestStarter {
       this.#feed({ kind: 'noted', code: 'guest-started', sentence: describeLateStart(start) })
       return
     }
-    const failed = `${guestTitle(guest)} did not start when ${node} booted, and the watchdog failed to start it. ${result.sentence}`
-    this.#feed({ kind: 'noted', code: 'guest-start-failed', sentence: failed })
+    const message = `${formatGuestName(guest)} did not start when ${node} booted, and the watchdog failed to start it. ${result.sentence}`
+    this.#feed({ kind: 'noted', code: 'guest-start-failed', sentence: message })
   }
 }

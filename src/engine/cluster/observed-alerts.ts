@@ -1,38 +1,38 @@
 import { CHECK_ALERTS, isCheckAlert } from '../../core/checks/catalog.ts'
 import type { OpenAlert, SourceKind } from '../../core/checks/frame/check.ts'
-import type { AlertObservation } from '../../core/checks/frame/judge.ts'
-import { type At, elapsedMs } from '../../core/time.ts'
-import type { ClusterMonitorParts } from './parts.ts'
+import type { AlertObservation } from '../../core/checks/frame/evaluate.ts'
+import { elapsedMs, type Instant } from '../../core/time.ts'
+import type { ClusterMonitorDeps } from './deps.ts'
 
-type Parts = Pick<ClusterMonitorParts, 'alerts' | 'feed' | 'clock'>
+type ObservedAlertsDeps = Pick<ClusterMonitorDeps, 'alerts' | 'dispatch' | 'clock'>
 
 /**
  * Reports each change of a check's alert to the core exactly once. Earlier reports are read from the core's alert rows,
  * which survive a restart.
  */
 export class ObservedAlerts {
-  readonly #parts: Parts
+  readonly #deps: ObservedAlertsDeps
   /**
    * The conditions that were reported as active. The core stores nothing for a disabled alert or on a follower, but the
    * metrics and views still need to know which conditions are active.
    */
-  readonly #reported = new Map<string, AlertObservation & { readonly since: At }>()
+  readonly #reported = new Map<string, AlertObservation & { readonly since: Instant }>()
   /** The conditions that must be reported again even if they have not changed. */
-  #forgotten = new Set<string>()
+  #keysToResend = new Set<string>()
 
-  constructor(parts: Parts) {
-    this.#parts = parts
+  constructor(deps: ObservedAlertsDeps) {
+    this.#deps = deps
   }
 
   /** Returns the alerts that were reported as active and have not been resolved yet. */
   open(): readonly OpenAlert[] {
     const open: OpenAlert[] = []
-    const records = this.#parts.alerts()
+    const records = this.#deps.alerts()
     for (const { name, subject, state, since, raised } of Object.values(records)) {
       if (raised?.holds !== true || !isCheckAlert(name)) continue
       open.push({ name, subject, since, firing: state === 'firing', sentence: raised.sentence, labels: raised.labels })
     }
-    const now = this.#parts.clock.now()
+    const now = this.#deps.clock.now()
     for (const [key, { name, subject, since, sentence, labels }] of this.#reported) {
       if (records[key]?.raised?.holds === true) continue
       const firing = elapsedMs(since, now) >= (CHECK_ALERTS.get(name)?.forMs ?? 0)
@@ -46,18 +46,19 @@ export class ObservedAlerts {
     const firing = new Set(open.filter((alert) => alert.firing).map(keyOf))
     for (const finding of findings) {
       const key = keyOf(finding)
-      const said = this.#reported.get(key)
-      const isForgotten = this.#forgotten.delete(key)
+      const previous = this.#reported.get(key)
+      const mustResend = this.#keysToResend.delete(key)
       if (finding.holds) {
-        if (said?.sentence !== finding.sentence)
-          this.#reported.set(key, { ...finding, since: said?.since ?? this.#parts.clock.now() })
+        if (previous?.sentence !== finding.sentence)
+          this.#reported.set(key, { ...finding, since: previous?.since ?? this.#deps.clock.now() })
         // The text of a firing alert is final. Only a pending alert can still change its text.
-        if (said !== undefined && !isForgotten && (said.sentence === finding.sentence || firing.has(key))) continue
+        if (previous !== undefined && !mustResend && (previous.sentence === finding.sentence || firing.has(key)))
+          continue
       } else {
         this.#reported.delete(key)
-        if (this.#parts.alerts()[key] === undefined) continue
+        if (this.#deps.alerts()[key] === undefined) continue
       }
-      this.#parts.feed({ kind: 'observed', ...finding })
+      this.#deps.dispatch({ kind: 'observed', ...finding })
     }
   }
 
@@ -73,7 +74,7 @@ export class ObservedAlerts {
 
   /** Causes all alert conditions to be reported again, because a configuration reload may have enabled an alert. */
   forget(): void {
-    this.#forgotten = new Set(this.#reported.keys())
+    this.#keysToResend = new Set(this.#reported.keys())
   }
 }
 

@@ -1,13 +1,13 @@
 import { afterEach, expect, it } from 'vitest'
 import { get, type Reading, type ReadResponse } from '../../core/checks/frame/reading.ts'
-import { fans } from '../../core/checks/testing/example.ts'
+import { fansReading } from '../../core/checks/testing/example.ts'
 import { failure } from '../../core/result.ts'
 import { ManualClock } from '../testing/manual-clock.ts'
 import { ReadingPoller, type ReadTarget } from './reading-poller.ts'
 
 const MINUTE = 60_000
-const disks: Reading = { ...fans, name: 'disks', what: 'the disks' }
-const quick: Reading = { ...fans, name: 'quick', isSlow: false }
+const disks: Reading = { ...fansReading, name: 'disks', what: 'the disks' }
+const quick: Reading = { ...fansReading, name: 'quick', isSlow: false }
 
 let poller: ReadingPoller
 afterEach(() => poller.close())
@@ -18,7 +18,7 @@ function setUp(respond: (section: string, node?: string) => ReadResponse | undef
   const site = { targets: [{ node: 'pve1' }, { node: 'pve2' }] as ReadTarget[], running: 0, mostRunning: 0 }
   const calls: string[] = []
   poller = new ReadingPoller({
-    ...{ clock, readings: [fans, disks, quick], clusters: () => [], targets: () => site.targets },
+    ...{ clock, readings: [fansReading, disks, quick], clusters: () => [], targets: () => site.targets },
     source: {
       async get(_request, { section, node, signal }) {
         calls.push(`${section} ${node}`)
@@ -82,7 +82,7 @@ it('a failed reading keeps its last value, and a later success clears the error'
 
 it('a stored reading continues from its last value after a restart, and starts afresh if that is unusable', async () => {
   const counter: Reading<number> = {
-    ...{ name: 'counter', what: 'the counter', per: 'source', everyMs: MINUTE, needs: [], isStored: true },
+    ...{ name: 'counter', what: 'the counter', scope: 'source', everyMs: MINUTE, needs: [], isStored: true },
     *read({ previous = 0 }) {
       yield* get('/version')
       return typeof previous === 'number' ? previous + 1 : undefined

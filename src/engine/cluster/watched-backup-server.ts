@@ -1,12 +1,12 @@
-import { CHECKS, declaredBy } from '../../core/checks/catalog.ts'
-import { backupServerContext, type CheckInputs } from '../../core/checks/frame/context.ts'
+import { CHECKS, collectDeclarations } from '../../core/checks/catalog.ts'
+import { type CheckInputs, createBackupServerContext } from '../../core/checks/frame/context.ts'
 import {
   type AlertObservation,
-  type CheckedSource,
   type OccurrenceIds,
-  observationsOf,
   runChecks,
-} from '../../core/checks/frame/judge.ts'
+  type SourceCheckResults,
+  toAlertObservations,
+} from '../../core/checks/frame/evaluate.ts'
 import type { ClusterModel } from '../../core/cluster/model-types.ts'
 import type { BackupServer } from '../../ports/check-source.ts'
 import type { Clock } from '../../ports/clock.ts'
@@ -18,20 +18,20 @@ export class WatchedBackupServer {
   readonly #clock: Clock
   readonly #clusters: () => readonly ClusterModel[]
   readonly #poller: ReadingPoller
-  #episodes: OccurrenceIds = {}
+  #occurrenceIds: OccurrenceIds = {}
 
   constructor(server: BackupServer, clock: Clock, clusters: () => readonly ClusterModel[]) {
     this.server = server
     this.#clock = clock
     this.#clusters = clusters
-    const readings = declaredBy(CHECKS['backup-server'], (check) => check.readings)
+    const readings = collectDeclarations(CHECKS['backup-server'], (check) => check.readings)
     this.#poller = new ReadingPoller({ clock, source: server, readings, clusters, targets: () => [{ node: '' }] })
   }
 
-  check(shared: Pick<CheckInputs, 'open' | 'settings'>): CheckedSource {
+  check(sharedInputs: Pick<CheckInputs, 'open' | 'settings'>): SourceCheckResults {
     const { server } = this
-    const context = backupServerContext(server.name, this.#clock.now(), this.#clusters(), {
-      ...shared,
+    const context = createBackupServerContext(server.name, this.#clock.now(), this.#clusters(), {
+      ...sharedInputs,
       readings: this.#poller.records,
       mayBeOff: server.mayBeOff,
       grantCommand: (needs) => server.grantCommand(needs),
@@ -39,9 +39,9 @@ export class WatchedBackupServer {
     return runChecks('backup-server', CHECKS['backup-server'], context)
   }
 
-  review(shared: Pick<CheckInputs, 'open' | 'settings'>): readonly AlertObservation[] {
-    const { findings, episodes } = observationsOf(this.check(shared), this.#episodes)
-    this.#episodes = episodes
+  evaluateChecks(sharedInputs: Pick<CheckInputs, 'open' | 'settings'>): readonly AlertObservation[] {
+    const { findings, episodes } = toAlertObservations(this.check(sharedInputs), this.#occurrenceIds)
+    this.#occurrenceIds = episodes
     return findings
   }
 

@@ -1,7 +1,12 @@
-import { CHECKS, declaredBy } from '../../core/checks/catalog.ts'
-import { type CheckInputs, type ClusterInputs, clusterContext } from '../../core/checks/frame/context.ts'
-import { type AlertObservation, type OccurrenceIds, observationsOf, runChecks } from '../../core/checks/frame/judge.ts'
-import { followJournal } from '../../core/checks/frame/reading.ts'
+import { CHECKS, collectDeclarations } from '../../core/checks/catalog.ts'
+import { type CheckInputs, type ClusterInputs, createClusterContext } from '../../core/checks/frame/context.ts'
+import {
+  type AlertObservation,
+  type OccurrenceIds,
+  runChecks,
+  toAlertObservations,
+} from '../../core/checks/frame/evaluate.ts'
+import { applyJournalLines } from '../../core/checks/frame/reading.ts'
 import type { BootsByNode } from '../../core/cluster/boots.ts'
 import { updateBootRecords } from '../../core/cluster/boots.ts'
 import {
@@ -11,25 +16,25 @@ import {
   mergeCleanStops,
   updateCleanStopIndicators,
 } from '../../core/cluster/clean-stops.ts'
-import { peersViewFromModel } from '../../core/cluster/feeds.ts'
-import { nodesOfHosts } from '../../core/cluster/matching.ts'
+import { listNodeNamesForHosts } from '../../core/cluster/host-matching.ts'
 import { buildClusterModel } from '../../core/cluster/model.ts'
 import type { ClusterModel } from '../../core/cluster/model-types.ts'
-import type { PeersView } from '../../core/state/types.ts'
-import { type At, elapsedMs, later, reached } from '../../core/time.ts'
+import { buildPeerViewFromModel } from '../../core/cluster/peer-view.ts'
+import type { ClusterPeerStatus } from '../../core/state/types.ts'
+import { addMs, elapsedMs, type Instant, isReached } from '../../core/time.ts'
+import type { ClusterMonitorDeps, MonitoredCluster } from './deps.ts'
 import { MissedGuestStarter } from './missed-guests.ts'
-import type { ClusterMonitorParts, MonitoredCluster } from './parts.ts'
 import { ReadingPoller, type ReadTarget } from './reading-poller.ts'
 
 export type ClusterEvaluation = {
-  readonly peers: PeersView | undefined
+  readonly peers: ClusterPeerStatus | undefined
   readonly findings: readonly AlertObservation[]
   /** The time at which to evaluate the cluster again even if nothing changes. */
-  readonly wakeAt: At | undefined
+  readonly wakeAt: Instant | undefined
 }
 
-const READINGS = declaredBy(CHECKS.cluster, (check) => check.readings)
-const JOURNAL_READINGS = declaredBy(CHECKS.cluster, (check) => check.journals)
+const READINGS = collectDeclarations(CHECKS.cluster, (check) => check.readings)
+const JOURNAL_READINGS = collectDeclarations(CHECKS.cluster, (check) => check.journals)
 
 /** A cached model of this age is recomputed before it is returned. */
 const MODEL_CACHE_MS = 1_000
@@ -46,34 +51,34 @@ const OWN_ADDRESSES_CACHE_MS = 15_000
 
 /** Holds the latest model of one cluster and the state that is carried from one evaluation to the next. */
 export class WatchedCluster {
-  readonly #parts: ClusterMonitorParts
+  readonly #deps: ClusterMonitorDeps
   #cluster: MonitoredCluster
   readonly #missedGuestStarter: MissedGuestStarter
-  readonly #stopListening: () => void
+  readonly #unsubscribe: () => void
   #model: ClusterModel | undefined
   #boots: BootsByNode = {}
-  #shutdownSigns: CleanStopIndicators = {}
-  #episodes: OccurrenceIds = {}
-  readonly #seenAsNodes = new Set<string>()
-  #ownAddresses: { readonly at: At; readonly value: readonly string[] } | undefined
-  #checksDueAt: At | undefined
+  #shutdownIndicators: CleanStopIndicators = {}
+  #occurrenceIds: OccurrenceIds = {}
+  readonly #knownNodeHosts = new Set<string>()
+  #ownAddresses: { readonly at: Instant; readonly value: readonly string[] } | undefined
+  #checksDueAt: Instant | undefined
   #inputs: ClusterInputs = {}
   readonly #poller: ReadingPoller | undefined
-  readonly #watchedSince: At
+  readonly #watchedSince: Instant
   readonly #journals = new Map<string, unknown>()
 
-  constructor(cluster: MonitoredCluster, parts: ClusterMonitorParts, onChange: () => void) {
+  constructor(cluster: MonitoredCluster, deps: ClusterMonitorDeps, onChange: () => void) {
     this.#cluster = cluster
-    this.#parts = parts
-    this.#watchedSince = parts.clock.now()
-    this.#missedGuestStarter = new MissedGuestStarter(cluster.watch, parts, onChange)
-    this.#stopListening = cluster.watch.subscribe(onChange)
+    this.#deps = deps
+    this.#watchedSince = deps.clock.now()
+    this.#missedGuestStarter = new MissedGuestStarter(cluster.watch, deps, onChange)
+    this.#unsubscribe = cluster.watch.subscribe(onChange)
     const source = cluster.watch.checkSource
     this.#poller =
       source &&
       new ReadingPoller({
-        ...{ clock: parts.clock, source, readings: READINGS, journals: this.#journals },
-        store: parts.readingStoreOf?.(cluster.watch.cluster),
+        ...{ clock: deps.clock, source, readings: READINGS, journals: this.#journals },
+        store: deps.createReadingStore?.(cluster.watch.cluster),
         targets: () => this.#readTargets(),
         clusters: () => [this.lastModel()],
       })
@@ -84,8 +89,8 @@ export class WatchedCluster {
     return this.#inputs
   }
 
-  followJournal(node: string, lines: readonly string[]): void {
-    followJournal(this.#journals, JOURNAL_READINGS, lines, { node, now: this.#parts.clock.now() })
+  processJournalLines(node: string, lines: readonly string[]): void {
+    applyJournalLines(this.#journals, JOURNAL_READINGS, lines, { node, now: this.#deps.clock.now() })
   }
 
   get name(): string {
@@ -108,8 +113,8 @@ export class WatchedCluster {
   }
 
   model(): ClusterModel {
-    const known = this.#model
-    if (known !== undefined && elapsedMs(known.at, this.#parts.clock.now()) < MODEL_CACHE_MS) return known
+    const cached = this.#model
+    if (cached !== undefined && elapsedMs(cached.at, this.#deps.clock.now()) < MODEL_CACHE_MS) return cached
     return this.#rebuildModel()
   }
 
@@ -118,32 +123,32 @@ export class WatchedCluster {
     return this.#model ?? this.#rebuildModel()
   }
 
-  review(shared: Pick<CheckInputs, 'open' | 'settings'>): ClusterEvaluation {
+  evaluateChecks(sharedInputs: Pick<CheckInputs, 'open' | 'settings'>): ClusterEvaluation {
     const model = this.#rebuildModel()
     const { name } = this
-    const parts = this.#parts
+    const deps = this.#deps
     this.#boots = updateBootRecords(this.#boots, model)
-    this.#shutdownSigns = updateCleanStopIndicators(this.#shutdownSigns, model)
-    const hosts = parts.hostsOf(name)
-    const fromJournals = parts.cleanStops?.(name) ?? {}
-    const peers = peersViewFromModel(model, hosts, this.#currentOwnAddresses(model.at), {
+    this.#shutdownIndicators = updateCleanStopIndicators(this.#shutdownIndicators, model)
+    const hosts = deps.listClusterHosts(name)
+    const journalStops = deps.cleanStops?.(name) ?? {}
+    const peers = buildPeerViewFromModel(model, hosts, this.#currentOwnAddresses(model.at), {
       views: this.#cluster.watch.views(),
-      outsiders: parts.outsiders?.(),
-      cleanStops: mergeCleanStops(completedCleanStops(this.#shutdownSigns), fromJournals),
+      externalHosts: deps.externalHosts?.(),
+      cleanStops: mergeCleanStops(completedCleanStops(this.#shutdownIndicators), journalStops),
     })
-    for (const host of peers?.nodes ?? []) this.#seenAsNodes.add(host)
+    for (const host of peers?.nodes ?? []) this.#knownNodeHosts.add(host)
     this.#inputs = {
-      ...shared,
+      ...sharedInputs,
       boots: this.#boots,
-      stops: withJournalShutdowns(this.#shutdownSigns, fromJournals, model),
-      clues: {
-        ...parts.clues?.(name),
+      stops: withJournalShutdowns(this.#shutdownIndicators, journalStops, model),
+      evidence: {
+        ...deps.evidence?.(name),
         hosts,
         watchedSince: this.#watchedSince,
-        seenAsNodes: [...this.#seenAsNodes],
+        knownNodeHosts: [...this.#knownNodeHosts],
         endpoints: this.#cluster.watch.endpoints(),
         nodesExpectedDown: this.#nodesExpectedDown(model),
-        powerFailure: parts.powerFailure?.(name),
+        powerFailure: deps.powerFailure?.(name),
       },
       readings: this.#poller?.records,
       journals: this.#journals,
@@ -151,18 +156,18 @@ export class WatchedCluster {
     }
     const startAt = this.#cluster.startMissed ? this.#missedGuestStarter.step(model, this.#boots) : undefined
     const dueAt = this.#checksDueAt
-    if (dueAt !== undefined && !reached(dueAt, model.at)) {
-      return { peers, findings: [], wakeAt: startAt !== undefined && reached(startAt, dueAt) ? startAt : dueAt }
+    if (dueAt !== undefined && !isReached(dueAt, model.at)) {
+      return { peers, findings: [], wakeAt: startAt !== undefined && isReached(startAt, dueAt) ? startAt : dueAt }
     }
-    this.#checksDueAt = later(model.at, CHECK_INTERVAL_MS)
-    const checked = runChecks('cluster', CHECKS.cluster, clusterContext(model, this.#inputs))
-    const { findings, episodes } = observationsOf(checked, this.#episodes)
-    this.#episodes = episodes
+    this.#checksDueAt = addMs(model.at, CHECK_INTERVAL_MS)
+    const checkResults = runChecks('cluster', CHECKS.cluster, createClusterContext(model, this.#inputs))
+    const { findings, episodes } = toAlertObservations(checkResults, this.#occurrenceIds)
+    this.#occurrenceIds = episodes
     return { peers, findings, wakeAt: startAt }
   }
 
   async close(): Promise<void> {
-    this.#stopListening()
+    this.#unsubscribe()
     await Promise.all([this.#missedGuestStarter.close(), this.#poller?.close()])
   }
 
@@ -174,20 +179,20 @@ export class WatchedCluster {
     return [{ node: '' }, ...nodes.map(({ name }) => ({ node: name, boot: this.#boots[name]?.number }))]
   }
 
-  #currentOwnAddresses(now: At): readonly string[] {
+  #currentOwnAddresses(now: Instant): readonly string[] {
     if (this.#ownAddresses === undefined || elapsedMs(this.#ownAddresses.at, now) >= OWN_ADDRESSES_CACHE_MS) {
-      this.#ownAddresses = { at: now, value: this.#parts.ownAddresses() }
+      this.#ownAddresses = { at: now, value: this.#deps.ownAddresses() }
     }
     return this.#ownAddresses.value
   }
 
   #rebuildModel(): ClusterModel {
-    this.#model = buildClusterModel(this.#cluster.watch.views(), this.#parts.clock.now(), this.#cluster.pollMs)
+    this.#model = buildClusterModel(this.#cluster.watch.views(), this.#deps.clock.now(), this.#cluster.pollMs)
     return this.#model
   }
 
   #nodesExpectedDown({ nodes }: ClusterModel): readonly string[] {
-    return nodesOfHosts(this.#parts.hostsInHands?.() ?? [], nodes, this.#parts.hostsOf(this.name))
+    return listNodeNamesForHosts(this.#deps.hostsOutOfService?.() ?? [], nodes, this.#deps.listClusterHosts(this.name))
   }
 }
 
@@ -196,11 +201,14 @@ export class WatchedCluster {
  * again.
  */
 function withJournalShutdowns(
-  signs: CleanStopIndicators,
-  fromJournals: Readonly<Record<string, CleanStop>>,
+  indicators: CleanStopIndicators,
+  journalStops: Readonly<Record<string, CleanStop>>,
   { nodes }: ClusterModel,
 ): CleanStopIndicators {
-  const there = new Set(nodes.filter(({ isThere }) => isThere === true).map(({ name }) => name))
-  const gone = Object.entries(fromJournals).filter(([node]) => !there.has(node))
-  return mergeCleanStops(signs, Object.fromEntries(gone.map(([node, stop]) => [node, { ...stop, gone: true }])))
+  const presentNodes = new Set(nodes.filter(({ isPresent }) => isPresent === true).map(({ name }) => name))
+  const absentNodeStops = Object.entries(journalStops).filter(([node]) => !presentNodes.has(node))
+  return mergeCleanStops(
+    indicators,
+    Object.fromEntries(absentNodeStops.map(([node, stop]) => [node, { ...stop, gone: true }])),
+  )
 }

@@ -1,25 +1,25 @@
-import { guestTitle } from '../../core/cluster/guest-duty.ts'
+import { formatGuestName } from '../../core/cluster/guest-state.ts'
 import type { GuestModel } from '../../core/cluster/model-types.ts'
-import { diagnose, isSameDevice, restartAdvice } from '../../core/guests/diagnosis.ts'
+import { formatList } from '../../core/format.ts'
+import { diagnoseVmWatchdog, isSameDevice, restartAdvice } from '../../core/guests/diagnosis.ts'
 import { guestSystemFromOsId } from '../../core/guests/setup.ts'
-import { list } from '../../core/phrase.ts'
 import { type CodedFailure, failure } from '../../core/result.ts'
 import type { WatchdogAction, WatchdogDevice } from '../../core/state/features/guests.ts'
 import type {
   GuestCommandRequest,
-  GuestName,
   GuestResets,
+  GuestSelector,
   GuestWatchdogResult,
   GuestWatchdogStatus,
   GuestWatchdogs,
   GuestWatchdogTest,
 } from '../../ports/guest-watchdog.ts'
 import { readWatchdogFacts } from './facts.ts'
-import { HangTest, whyUntestable } from './hang-test.ts'
+import { findHangTestBlocker, HangTest } from './hang-test.ts'
 import type { GuestMonitor } from './monitor.ts'
-import { guestOnNode } from './tracks.ts'
+import { formatGuestWithNode } from './tracker.ts'
 
-type Target = { readonly monitor: GuestMonitor; readonly guest: GuestModel }
+type GuestTarget = { readonly monitor: GuestMonitor; readonly guest: GuestModel }
 type WatchdogStatusPromise = Promise<GuestWatchdogResult<GuestWatchdogStatus>>
 
 /** Implements the operator commands for VM watchdogs across all clusters. */
@@ -33,15 +33,19 @@ export class GuestCommands implements GuestWatchdogs {
 
   resets(): readonly GuestResets[] {
     return this.#monitors()
-      .filter(({ isLeader: leads }) => leads)
-      .flatMap(({ parts, tracks }) =>
-        [...tracks.all].map(([guest, { record }]) => ({ cluster: parts.watch.cluster, guest, counts: record.counts })),
+      .filter(({ isLeader: isLeading }) => isLeading)
+      .flatMap(({ parts, guestStates }) =>
+        [...guestStates.all].map(([guest, { record }]) => ({
+          cluster: parts.watch.cluster,
+          guest,
+          counts: record.counts,
+        })),
       )
   }
 
-  async status(name: GuestName): WatchdogStatusPromise {
+  async status(name: GuestSelector): WatchdogStatusPromise {
     const found = this.#find(name)
-    return found.ok ? statusOf(found.value) : found
+    return found.ok ? readWatchdogStatus(found.value) : found
   }
 
   async enable(
@@ -50,19 +54,19 @@ export class GuestCommands implements GuestWatchdogs {
     const found = this.#find(order)
     if (!found.ok) return found
     const { monitor, guest } = found.value
-    const status = await changeWatchdogDevice(found.value, order.by, (before) => ({
+    const status = await changeWatchdogDevice(found.value, order.by, (current) => ({
       model: 'i6300esb',
-      action: order.action ?? before?.action ?? 'reset',
+      action: order.action ?? current?.action ?? 'reset',
     }))
     if (!status.ok || !order.inside || status.value.verdict === 'fed') return status
-    const notInside = (why: string) =>
-      failure('refused', `The watchdog device is configured, but the guest could not be set up to feed it. ${why}`)
-    if (status.value.inside === undefined) return notInside(status.value.trouble ?? 'It must be a running Linux VM.')
+    const setupFailure = (reason: string) =>
+      failure('refused', `The watchdog device is configured, but the guest could not be set up to feed it. ${reason}`)
+    if (status.value.inside === undefined) return setupFailure(status.value.trouble ?? 'It must be a running Linux VM.')
     const result = await monitor.parts.act('order', guest, { do: 'set-up-feeding' })
-    if (result.outcome !== 'done') return notInside(result.sentence)
-    const sentence = `${order.by} installed feed-i6300esb.service in ${guestOnNode(guest)}.`
-    monitor.tracks.report(guest, { code: 'guest-watchdog-changed', sentence })
-    return statusOf(found.value)
+    if (result.outcome !== 'done') return setupFailure(result.sentence)
+    const sentence = `${order.by} installed feed-i6300esb.service in ${formatGuestWithNode(guest)}.`
+    monitor.guestStates.report(guest, { code: 'guest-watchdog-changed', sentence })
+    return readWatchdogStatus(found.value)
   }
 
   async disable(order: GuestCommandRequest): WatchdogStatusPromise {
@@ -77,55 +81,65 @@ export class GuestCommands implements GuestWatchdogs {
     if (!found.ok) return found
     const { monitor, guest } = found.value
     if (order.confirm !== guest.name) {
-      return failure('refused', `The confirmation does not match the name of ${guestTitle(guest)}. Nothing was done.`)
+      return failure(
+        'refused',
+        `The confirmation does not match the name of ${formatGuestName(guest)}. Nothing was done.`,
+      )
     }
-    const key = monitor.tracks.keyOf(guest.id)
+    const key = monitor.guestStates.keyOf(guest.id)
     if (this.#tests.get(key)?.progress.state === 'running') {
-      return failure('refused', `${guestTitle(guest)} is already being tested.`)
+      return failure('refused', `${formatGuestName(guest)} is already being tested.`)
     }
     const test = new HangTest(monitor, guest)
     this.#tests.set(key, test)
     return test.start(order.by)
   }
 
-  lastTest(name: GuestName): GuestWatchdogResult<GuestWatchdogTest> {
+  lastTest(name: GuestSelector): GuestWatchdogResult<GuestWatchdogTest> {
     const found = this.#find(name)
     if (!found.ok) return found
     const { monitor, guest } = found.value
-    const test = this.#tests.get(monitor.tracks.keyOf(guest.id))
+    const test = this.#tests.get(monitor.guestStates.keyOf(guest.id))
     if (test !== undefined) return { ok: true, value: test.progress }
-    return failure('no-such-target', `${guestTitle(guest)} has not been tested since the watchdog started.`)
+    return failure('no-such-target', `${formatGuestName(guest)} has not been tested since the watchdog started.`)
   }
 
   async waitForTests(): Promise<void> {
     await Promise.all([...this.#tests.values()].map(({ ended }) => ended))
   }
 
-  #find({ guest: given, cluster }: GuestName): GuestWatchdogResult<Target> {
-    const same = (a: string, b: string) => a.toLowerCase() === b.toLowerCase()
-    const monitors = this.#monitors().filter(({ parts }) => cluster === undefined || same(parts.watch.cluster, cluster))
+  #find({ guest: query, cluster }: GuestSelector): GuestWatchdogResult<GuestTarget> {
+    const equalsIgnoreCase = (a: string, b: string) => a.toLowerCase() === b.toLowerCase()
+    const monitors = this.#monitors().filter(
+      ({ parts }) => cluster === undefined || equalsIgnoreCase(parts.watch.cluster, cluster),
+    )
     if (monitors.length === 0) return failure('no-such-target', `There is no cluster named ${cluster}.`)
-    const notLeader = monitors[0]?.parts.gate?.refusal()
-    if (notLeader !== undefined) return failure('refused', notLeader)
-    const all = monitors.flatMap((monitor) => monitor.parts.model().guests.map((guest) => ({ monitor, guest })))
-    if (all.length === 0)
+    const leadershipError = monitors[0]?.parts.gate?.refusal()
+    if (leadershipError !== undefined) return failure('refused', leadershipError)
+    const candidates = monitors.flatMap((monitor) => monitor.parts.model().guests.map((guest) => ({ monitor, guest })))
+    if (candidates.length === 0)
       return failure('unavailable', 'No guests have been discovered yet. See `proxmox-watchdog cluster`.')
-    const matches = all.filter(({ guest }) => [guest.id, `${guest.vmid}`, guest.name].some((each) => same(each, given)))
+    const matches = candidates.filter(({ guest }) =>
+      [guest.id, `${guest.vmid}`, guest.name].some((identifier) => equalsIgnoreCase(identifier, query)),
+    )
     const [target] = matches
     if (target === undefined)
-      return failure('no-such-target', `There is no guest named ${given}. See \`proxmox-watchdog guests\`.`)
+      return failure('no-such-target', `There is no guest named ${query}. See \`proxmox-watchdog guests\`.`)
     if (matches.length > 1) {
       const names = matches.slice(0, 5).map(({ guest, monitor }) => `${guest.id} in ${monitor.parts.watch.cluster}`)
-      return failure('no-such-target', `${given} matches ${list(names)}. Specify the VMID, and --cluster if needed.`)
+      return failure(
+        'no-such-target',
+        `${query} matches ${formatList(names)}. Specify the VMID, and --cluster if needed.`,
+      )
     }
     if (target.guest.type === 'qemu') return { ok: true, value: target }
-    return failure('refused', `${guestTitle(target.guest)} is a container. Only VMs can have a watchdog device.`)
+    return failure('refused', `${formatGuestName(target.guest)} is a container. Only VMs can have a watchdog device.`)
   }
 }
 
-async function statusOf({ monitor, guest }: Target): WatchdogStatusPromise {
+async function readWatchdogStatus({ monitor, guest }: GuestTarget): WatchdogStatusPromise {
   const { vms, watch } = monitor.parts
-  const [facts, systemId] = await Promise.all([readWatchdogFacts(vms, guest, 'inspect'), vms.systemId(guest)])
+  const [facts, systemId] = await Promise.all([readWatchdogFacts(vms, guest, 'inspect'), vms.getOsId(guest)])
   if (!facts.ok) return toGuestFailure(facts)
   const { settings, inspection, trouble } = facts.value
   monitor.recordWatchdogDevice(guest.id, (settings.current ?? settings.next) !== undefined)
@@ -135,34 +149,37 @@ async function statusOf({ monitor, guest }: Target): WatchdogStatusPromise {
     guest: guest.id,
     name: guest.name,
     node: guest.node,
-    ...diagnose(facts.value),
+    ...diagnoseVmWatchdog(facts.value),
     device: settings.current,
     pending: restart === undefined ? undefined : { device: settings.next, sentence: restart },
     inside: inspection,
     trouble,
     system: settings.isWindows ? 'windows' : guestSystemFromOsId(systemId.ok ? systemId.value : ''),
-    resets: monitor.tracks.of(guest.id).record.counts,
-    untestable: whyUntestable(monitor, guest, facts.value),
+    resets: monitor.guestStates.of(guest.id).record.counts,
+    untestable: findHangTestBlocker(monitor, guest, facts.value),
   }
   return { ok: true, value }
 }
 
 /** Changes a VM's watchdog device and returns the status that is read back afterwards. */
 async function changeWatchdogDevice(
-  target: Target,
+  target: GuestTarget,
   by: string,
-  wanted: (before?: WatchdogDevice) => WatchdogDevice | undefined,
+  chooseDevice: (current?: WatchdogDevice) => WatchdogDevice | undefined,
 ): WatchdogStatusPromise {
   const { monitor, guest } = target
   const settings = await monitor.parts.vms.settings(guest)
   if (!settings.ok) return toGuestFailure(settings)
-  const device = wanted(settings.value.next ?? settings.value.current)
-  if (isSameDevice(device, settings.value.next)) return statusOf(target)
+  const device = chooseDevice(settings.value.next ?? settings.value.current)
+  if (isSameDevice(device, settings.value.next)) return readWatchdogStatus(target)
   const result = await monitor.parts.act('order', guest, { do: 'set-watchdog', device })
   if (result.outcome !== 'done') return toGuestFailure(result)
-  const what = device === undefined ? 'disabled the watchdog' : `enabled the watchdog (action: ${device.action})`
-  monitor.tracks.report(guest, { code: 'guest-watchdog-changed', sentence: `${by} ${what} for ${guestOnNode(guest)}.` })
-  return statusOf(target)
+  const changeText = device === undefined ? 'disabled the watchdog' : `enabled the watchdog (action: ${device.action})`
+  monitor.guestStates.report(guest, {
+    code: 'guest-watchdog-changed',
+    sentence: `${by} ${changeText} for ${formatGuestWithNode(guest)}.`,
+  })
+  return readWatchdogStatus(target)
 }
 
 function toGuestFailure({ code, sentence }: Omit<CodedFailure, 'ok'>): GuestWatchdogResult<never> {

@@ -1,6 +1,6 @@
 import type { AuditedGuest } from '../../core/audit/types.ts'
 import type { GuestModel } from '../../core/cluster/model-types.ts'
-import { diagnose, type WatchdogFacts } from '../../core/guests/diagnosis.ts'
+import { diagnoseVmWatchdog, type WatchdogFacts } from '../../core/guests/diagnosis.ts'
 import type { GuestMonitorState } from '../../core/state/features/guests.ts'
 import type { Vm, VmApi, VmOutcome } from '../../ports/vms.ts'
 
@@ -13,13 +13,13 @@ export async function readWatchdogFacts(
   const [settings, sample] = await Promise.all([vms.settings(vm), vms.sample(vm)])
   if (!settings.ok) return settings
   if (!sample.ok) return sample
-  const outside = { settings: settings.value, sample: sample.value }
-  if (sample.value.state !== 'running' || settings.value.isWindows) return { ok: true, value: outside }
+  const hostSideFacts = { settings: settings.value, sample: sample.value }
+  if (sample.value.state !== 'running' || settings.value.isWindows) return { ok: true, value: hostSideFacts }
   const boot = await vms.boot(vm)
-  if (!boot.ok) return { ok: true, value: { ...outside, trouble: boot.sentence } }
+  if (!boot.ok) return { ok: true, value: { ...hostSideFacts, trouble: boot.sentence } }
   const inspected = depth === 'inspect' ? await vms.inspect(vm) : undefined
-  const inside = inspected?.ok ? { inspection: inspected.value } : { trouble: inspected?.sentence }
-  return { ok: true, value: { ...outside, boot: boot.value, ...inside } }
+  const guestSideFacts = inspected?.ok ? { inspection: inspected.value } : { trouble: inspected?.sentence }
+  return { ok: true, value: { ...hostSideFacts, boot: boot.value, ...guestSideFacts } }
 }
 
 /** The maximum number of VMs per node that an audit examines. */
@@ -32,20 +32,20 @@ const MAX_AUDITED_VMS_PER_NODE = 20
 export async function auditGuests(
   vms: VmApi,
   guests: readonly GuestModel[],
-  tracks?: ReadonlyMap<string, GuestMonitorState>,
+  guestStates?: ReadonlyMap<string, GuestMonitorState>,
 ): Promise<readonly AuditedGuest[]> {
-  const bootOf = ({ id }: GuestModel) => tracks?.get(id)?.signs.boot
-  const doubtful = guests
-    .filter((guest) => guest.running === true && (guest.watchdog !== undefined || bootOf(guest) !== undefined))
-    .filter((guest) => bootOf(guest)?.timer?.active !== true)
-    .sort((a, b) => Number(bootOf(a) === undefined) - Number(bootOf(b) === undefined))
-  const auditNode = async (here: readonly GuestModel[]) => {
+  const getBoot = ({ id }: GuestModel) => guestStates?.get(id)?.observations.boot
+  const candidates = guests
+    .filter((guest) => guest.running === true && (guest.watchdog !== undefined || getBoot(guest) !== undefined))
+    .filter((guest) => getBoot(guest)?.timer?.active !== true)
+    .sort((a, b) => Number(getBoot(a) === undefined) - Number(getBoot(b) === undefined))
+  const auditNode = async (nodeGuests: readonly GuestModel[]) => {
     const audited: AuditedGuest[] = []
-    for (const guest of here) {
+    for (const guest of nodeGuests) {
       const facts = audited.length < MAX_AUDITED_VMS_PER_NODE ? await readWatchdogFacts(vms, guest, 'read') : undefined
-      audited.push({ guest, ...(facts?.ok ? diagnose(facts.value) : { verdict: 'unknown', sentence: '' }) })
+      audited.push({ guest, ...(facts?.ok ? diagnoseVmWatchdog(facts.value) : { verdict: 'unknown', sentence: '' }) })
     }
     return audited
   }
-  return (await Promise.all([...Map.groupBy(doubtful, ({ node }) => node).values()].map(auditNode))).flat()
+  return (await Promise.all([...Map.groupBy(candidates, ({ node }) => node).values()].map(auditNode))).flat()
 }

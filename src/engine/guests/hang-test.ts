@@ -1,16 +1,16 @@
 import type { GuestModel } from '../../core/cluster/model-types.ts'
-import { isRunning, taskOnGuest } from '../../core/cluster/tasks.ts'
-import { type WatchdogFacts, whyHangTestIsUnsafe } from '../../core/guests/diagnosis.ts'
-import { externalHold } from '../../core/guests/recover.ts'
+import { findGuestTask, isRunning } from '../../core/cluster/tasks.ts'
+import { formatDurationText } from '../../core/format.ts'
+import { explainUnsafeHangTest, type WatchdogFacts } from '../../core/guests/diagnosis.ts'
+import { findExternalHold } from '../../core/guests/recover.ts'
 import { recordGuestBoot } from '../../core/guests/resets.ts'
-import { durationText } from '../../core/phrase.ts'
 import { failure } from '../../core/result.ts'
 import type { GuestBoot } from '../../core/state/features/guests.ts'
 import { elapsedMs } from '../../core/time.ts'
 import type { GuestWatchdogResult, GuestWatchdogTest } from '../../ports/guest-watchdog.ts'
 import { readWatchdogFacts } from './facts.ts'
 import type { GuestMonitor } from './monitor.ts'
-import { guestOnNode } from './tracks.ts'
+import { formatGuestWithNode } from './tracker.ts'
 
 /**
  * If the VM's watchdog does not fire, the panicked kernel reboots by itself this many seconds after the watchdog's
@@ -29,19 +29,23 @@ const NOT_RUN_CODES: readonly string[] = [
   'agent-no-reply',
 ]
 /** Every machine that runs Docker has this address, so it does not identify a VM. */
-const DOCKER_BRIDGE = '172.17.0.1'
+const DOCKER_BRIDGE_ADDRESS = '172.17.0.1'
 
-export function whyUntestable({ parts }: GuestMonitor, { id }: GuestModel, facts: WatchdogFacts): string | undefined {
+export function findHangTestBlocker(
+  { parts }: GuestMonitor,
+  { id }: GuestModel,
+  facts: WatchdogFacts,
+): string | undefined {
   const model = parts.model()
-  const guest = model.guests.find((each) => each.id === id)
+  const guest = model.guests.find((item) => item.id === id)
   if (guest === undefined) return 'It no longer exists.'
-  if (parts.ownAddresses().some((address) => address !== DOCKER_BRIDGE && guest.addresses.includes(address))) {
+  if (parts.ownAddresses().some((address) => address !== DOCKER_BRIDGE_ADDRESS && guest.addresses.includes(address))) {
     return 'proxmox-watchdog itself runs in this VM.'
   }
   // Console sessions are ignored, because the operator may be watching the console during the test.
-  const running = model.tasks.filter((each) => isRunning(each) && !/^(?:vnc|spice|term)proxy$/.test(each.type))
-  const task = taskOnGuest(running, guest.vmid, guest.node)
-  return whyHangTestIsUnsafe(facts) ?? externalHold({ ...guest, task }, model, facts.sample.lock)?.sentence
+  const runningTasks = model.tasks.filter((item) => isRunning(item) && !/^(?:vnc|spice|term)proxy$/.test(item.type))
+  const task = findGuestTask(runningTasks, guest.vmid, guest.node)
+  return explainUnsafeHangTest(facts) ?? findExternalHold({ ...guest, task }, model, facts.sample.lock)?.sentence
 }
 
 /**
@@ -59,23 +63,23 @@ export class HangTest {
   }
 
   async start(by: string): Promise<GuestWatchdogResult<GuestWatchdogTest>> {
-    const { parts, tracks } = this.#monitor
+    const { parts, guestStates } = this.#monitor
     const guest = this.#guest
     await parts.watch.refresh(['resources', 'tasks', 'storage'])
     const facts = await readWatchdogFacts(parts.vms, guest, 'inspect')
     if (!facts.ok) return this.#refuse(facts.sentence)
     const { boot, sample } = facts.value
-    const why = whyUntestable(this.#monitor, guest, facts.value)
-    if (why !== undefined || boot?.timer === undefined) return this.#refuse(why)
-    tracks.applySample(guest, sample)
-    tracks.update(guest, (track, now) => recordGuestBoot(track, boot, now))
-    tracks.save()
+    const reason = findHangTestBlocker(this.#monitor, guest, facts.value)
+    if (reason !== undefined || boot?.timer === undefined) return this.#refuse(reason)
+    guestStates.applySample(guest, sample)
+    guestStates.update(guest, (guestState, now) => recordGuestBoot(guestState, boot, now))
+    guestStates.save()
     const { timeoutS } = boot.timer
-    const sentence = `${by} started a hang test on ${guestOnNode(guest)}. Its watchdog should reset it in ${durationText(timeoutS * 1000)}.`
-    tracks.report(guest, { code: 'guest-test-started', sentence })
-    const hung = await parts.act('order', guest, { do: 'hang-vm', fallbackS: timeoutS + FALLBACK_REBOOT_DELAY_S })
-    if (NOT_RUN_CODES.includes(hung.code)) {
-      this.#finishTest('failed', `could not be made to hang. ${hung.sentence}`)
+    const sentence = `${by} started a hang test on ${formatGuestWithNode(guest)}. Its watchdog should reset it in ${formatDurationText(timeoutS * 1000)}.`
+    guestStates.report(guest, { code: 'guest-test-started', sentence })
+    const hangResult = await parts.act('order', guest, { do: 'hang-vm', fallbackS: timeoutS + FALLBACK_REBOOT_DELAY_S })
+    if (NOT_RUN_CODES.includes(hangResult.code)) {
+      this.#finishTest('failed', `could not be made to hang. ${hangResult.sentence}`)
       return failure('refused', this.progress.sentence)
     }
     this.progress = { state: 'running', sentence }
@@ -85,44 +89,49 @@ export class HangTest {
 
   async #waitForReboot(before: GuestBoot, limitMs: number): Promise<void> {
     const { clock, vms, signal } = this.#monitor.parts
-    const began = clock.now()
+    const startedAt = clock.now()
     let boot: GuestBoot | undefined
-    while (elapsedMs(began, clock.now()) < limitMs) {
+    while (elapsedMs(startedAt, clock.now()) < limitMs) {
       await clock.sleep(POLL_MS, signal)
-      const read = await vms.boot(this.#guest, boot)
+      const bootResult = await vms.boot(this.#guest, boot)
       if (signal.aborted)
         return this.#finishTest(
           'failed',
           'was not monitored until the end of the test, because proxmox-watchdog was stopped or reloaded.',
         )
-      boot = read.ok ? read.value : undefined
-      if (!read.ok || read.value.id === before.id) continue
-      this.#monitor.tracks.update(this.#guest, (track, now) => recordGuestBoot(track, read.value, now))
+      boot = bootResult.ok ? bootResult.value : undefined
+      if (!bootResult.ok || bootResult.value.id === before.id) continue
+      this.#monitor.guestStates.update(this.#guest, (guestState, now) =>
+        recordGuestBoot(guestState, bootResult.value, now),
+      )
       if (boot?.timer?.causedBoot === false)
         return this.#finishTest('failed', 'is back, but its watchdog did not reset it.')
       if (boot?.timer?.active !== true) continue
-      const took = durationText(elapsedMs(began, clock.now()))
+      const elapsedText = formatDurationText(elapsedMs(startedAt, clock.now()))
       return this.#finishTest(
         'passed',
-        `was reset by its watchdog, came back after ${took}, and is feeding the watchdog again.`,
+        `was reset by its watchdog, came back after ${elapsedText}, and is feeding the watchdog again.`,
       )
     }
     this.#finishTest('failed', describeTimeout(before, boot, limitMs))
   }
 
-  #refuse(why = ''): GuestWatchdogResult<never> {
-    this.progress = { state: 'failed', sentence: `The test of ${guestOnNode(this.#guest)} was not started. ${why}` }
+  #refuse(reason = ''): GuestWatchdogResult<never> {
+    this.progress = {
+      state: 'failed',
+      sentence: `The test of ${formatGuestWithNode(this.#guest)} was not started. ${reason}`,
+    }
     return failure('refused', this.progress.sentence)
   }
 
-  #finishTest(state: 'passed' | 'failed', what: string): void {
-    const sentence = `Test ${state}: ${guestOnNode(this.#guest)} ${what}`
+  #finishTest(state: 'passed' | 'failed', outcomeText: string): void {
+    const sentence = `Test ${state}: ${formatGuestWithNode(this.#guest)} ${outcomeText}`
     this.progress = { state, sentence }
-    this.#monitor.tracks.report(this.#guest, { code: `guest-test-${state}`, sentence })
+    this.#monitor.guestStates.report(this.#guest, { code: `guest-test-${state}`, sentence })
   }
 }
 
 function describeTimeout(before: GuestBoot, boot: GuestBoot | undefined, limitMs: number): string {
-  if (boot === undefined) return `did not come back within ${durationText(limitMs)}. Check its console.`
+  if (boot === undefined) return `did not come back within ${formatDurationText(limitMs)}. Check its console.`
   return boot.id === before.id ? 'did not hang.' : 'is back, but nothing is feeding its watchdog after the reboot.'
 }

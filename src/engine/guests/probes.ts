@@ -1,12 +1,12 @@
 import type { GuestModel } from '../../core/cluster/model-types.ts'
-import type { ProbeReplies } from '../../core/guests/signs.ts'
+import type { ProbeReplies } from '../../core/guests/activity.ts'
 import type { State } from '../../core/state/types.ts'
 import type { Probe, ProbeDriver } from '../../ports/probe.ts'
 
 type Host = { readonly name: string; readonly address: string }
 type Guest = Pick<GuestModel, 'name' | 'addresses'>
 
-type Parts = {
+type GuestProbeDeps = {
   readonly icmp: ProbeDriver
   readonly hosts: () => readonly Host[]
   readonly state: () => Pick<State, 'hostsNow'>
@@ -17,10 +17,14 @@ const MAX_ADDRESSES = 4
 const DEADLINE_MS = 8_000
 
 /** Returns the entry under `hosts` that matches the guest's name, or failing that, one of its addresses. */
-export function hostOfGuest(hosts: readonly Host[], guest: Guest, known: readonly string[]): Host | undefined {
+export function findHostForGuest(
+  hosts: readonly Host[],
+  guest: Guest,
+  knownAddresses: readonly string[],
+): Host | undefined {
   return (
     hosts.find(({ name }) => name.toLowerCase() === guest.name.toLowerCase()) ??
-    hosts.find(({ address }) => guest.addresses.includes(address) || known.includes(address))
+    hosts.find(({ address }) => guest.addresses.includes(address) || knownAddresses.includes(address))
   )
 }
 
@@ -29,32 +33,34 @@ export function hostOfGuest(hosts: readonly Host[], guest: Guest, known: readonl
  * used. Otherwise the guest's addresses are pinged.
  */
 export class GuestProbes {
-  readonly #parts: Parts
+  readonly #deps: GuestProbeDeps
   #icmp: Promise<Probe> | undefined
 
-  constructor(parts: Parts) {
-    this.#parts = parts
+  constructor(deps: GuestProbeDeps) {
+    this.#deps = deps
   }
 
-  async probe(guest: Guest, known: readonly string[], signal: AbortSignal): Promise<ProbeReplies> {
-    const { icmp, hosts, state, ownAddresses } = this.#parts
-    const host = hostOfGuest(hosts(), guest, known)
+  async probe(guest: Guest, knownAddresses: readonly string[], signal: AbortSignal): Promise<ProbeReplies> {
+    const { icmp, hosts, state, ownAddresses } = this.#deps
+    const host = findHostForGuest(hosts(), guest, knownAddresses)
     if (host !== undefined) {
       const verdict = state().hostsNow[host.name]?.verdict
-      const lives = verdict === 'up' || verdict === 'wedged'
-      return { answered: lives ? [host.address] : [], dead: verdict === 'down' ? [host.address] : [] }
+      const isAlive = verdict === 'up' || verdict === 'wedged'
+      return { responded: isAlive ? [host.address] : [], dead: verdict === 'down' ? [host.address] : [] }
     }
     // Addresses that this machine also has, such as that of a Docker bridge, are skipped because they would always
     // reply.
-    const own = ownAddresses()
-    const addresses = [...new Set([...known, ...guest.addresses])].filter((address) => !own.includes(address))
-    if (addresses.length === 0) return { answered: [], dead: [] }
+    const localAddresses = ownAddresses()
+    const addresses = [...new Set([...knownAddresses, ...guest.addresses])].filter(
+      (address) => !localAddresses.includes(address),
+    )
+    if (addresses.length === 0) return { responded: [], dead: [] }
     this.#icmp ??= icmp.create()
     const settings = icmp.schema.parse({})
     const targets = addresses.slice(0, MAX_ADDRESSES).map((address) => ({ id: address, address, settings }))
-    const answers = await (await this.#icmp).round(targets, DEADLINE_MS, signal)
-    const saying = (what: string) => answers.filter(({ says }) => says === what).map(({ id }) => id)
-    return { answered: saying('life').sort(), dead: saying('silence') }
+    const results = await (await this.#icmp).round(targets, DEADLINE_MS, signal)
+    const addressesWithResult = (result: string) => results.filter(({ says }) => says === result).map(({ id }) => id)
+    return { responded: addressesWithResult('life').sort(), dead: addressesWithResult('silence') }
   }
 
   async close(): Promise<void> {

@@ -6,7 +6,7 @@ import { ManualClock } from '../testing/manual-clock.ts'
 import { createTestRunner } from '../testing/runner.ts'
 import { MemoryServiceJournal } from '../testing/service-journal.ts'
 import { createDisarmStore, DisarmService } from './disarm-service.ts'
-import { HaCluster } from './testing/ha-cluster.ts'
+import { FakeHaCluster } from './testing/ha-cluster.ts'
 import { FakeWatchdogMuxShell } from './testing/mux-shell.ts'
 
 const HOUR = 3_600_000
@@ -28,7 +28,7 @@ afterEach(async () => {
 
 function site() {
   const clock = new ManualClock()
-  const ha = new HaCluster(clock)
+  const ha = new FakeHaCluster(clock)
   const kept = new MemoryServiceJournal()
   const store = createDisarmStore(kept)
   const shell = new FakeWatchdogMuxShell()
@@ -228,19 +228,19 @@ describe('refusals', () => {
   test.each([
     [
       'ha-transition',
-      (ha: HaCluster) => {
+      (ha: FakeHaCluster) => {
         ha.serviceState = 'fence'
       },
     ],
     [
       'not-trusted',
-      (ha: HaCluster) => {
+      (ha: FakeHaCluster) => {
         ha.specs = { pve1: { sees: ['pve1'] }, pve2: { sees: ['pve2'] }, pve3: { sees: ['pve3'] } }
       },
     ],
     [
       'too-old',
-      (ha: HaCluster) => {
+      (ha: FakeHaCluster) => {
         ha.armed = 'unknown'
       },
     ],

@@ -1,20 +1,20 @@
-import { decideSettingRelease, type SettingOwner, settingOwnersOf } from '../../core/actions/shared-settings.ts'
+import { decideSettingRelease, listSettingOwners, type SettingOwner } from '../../core/actions/shared-settings.ts'
 import { nodeFindings } from '../../core/audit/node-findings.ts'
 import { quorumFindings } from '../../core/audit/quorum-findings.ts'
 import { buildClusterModel } from '../../core/cluster/model.ts'
+import { formatDurationText } from '../../core/format.ts'
 import { staysDisarmedMessage } from '../../core/node-watchdog/next-step.ts'
-import { observeForDisarm } from '../../core/node-watchdog/observation.ts'
+import { buildDisarmObservation } from '../../core/node-watchdog/observation.ts'
 import { isWatchdogMuxMasked, isWatchdogMuxRunning } from '../../core/node-watchdog/permanent-disarm.ts'
-import { checkDisarm } from '../../core/node-watchdog/refuse.ts'
-import { adoptDisarmRow } from '../../core/node-watchdog/restart.ts'
+import { checkDisarm } from '../../core/node-watchdog/preconditions.ts'
+import { adjustDisarmAfterReboot } from '../../core/node-watchdog/restart.ts'
 import type { NodeInspection } from '../../core/node-watchdog/types.ts'
 import { DISARM_REFUSALS } from '../../core/node-watchdog/types.ts'
-import { durationText } from '../../core/phrase.ts'
 import { type CodedFailure, failure, type Result } from '../../core/result.ts'
 import type { DisarmRow } from '../../core/state/features/disarm.ts'
-import { disarmKeyOf } from '../../core/state/features/disarm.ts'
+import { disarmKey } from '../../core/state/features/disarm.ts'
 import type { State } from '../../core/state/types.ts'
-import { later } from '../../core/time.ts'
+import { addMs } from '../../core/time.ts'
 import type { Clock } from '../../ports/clock.ts'
 import type { ClusterWatch } from '../../ports/cluster.ts'
 import type { ServiceJournal } from '../../ports/journal.ts'
@@ -22,16 +22,16 @@ import type { NodeShell } from '../../ports/node-shell.ts'
 import type {
   DisarmRequest,
   DisarmStore,
-  NodeName,
-  NodeWatchdogAnswer,
+  NodeSelector,
   NodeWatchdogProgress,
+  NodeWatchdogResponse,
   NodeWatchdogStatus,
   NodeWatchdogs,
 } from '../../ports/node-watchdog.ts'
-import { nodeFacts } from './facts.ts'
-import { DisarmRun, type DisarmRunParts } from './run.ts'
+import { collectNodeFacts } from './facts.ts'
+import { DisarmRun, type DisarmRunDeps } from './run.ts'
 
-export type DisarmServiceParts = Pick<DisarmRunParts, 'clock' | 'actions' | 'store' | 'report' | 'late'> & {
+export type DisarmServiceDeps = Pick<DisarmRunDeps, 'clock' | 'actions' | 'store' | 'report' | 'late'> & {
   readonly state: () => State
   /** Returns the clients of the monitored clusters, which a configuration reload may change. */
   readonly watches: () => readonly ClusterWatch[]
@@ -40,24 +40,24 @@ export type DisarmServiceParts = Pick<DisarmRunParts, 'clock' | 'actions' | 'sto
 
 /** Disarms and arms node watchdogs. The record needed to arm a watchdog again is stored before anything is disarmed. */
 export class DisarmService implements NodeWatchdogs {
-  readonly #parts: DisarmServiceParts
+  readonly #deps: DisarmServiceDeps
   readonly #runs = new Map<string, DisarmRun>()
   readonly #clock: Clock
   readonly #store: DisarmStore
 
-  constructor(parts: DisarmServiceParts) {
-    this.#parts = parts
-    this.#clock = parts.clock
-    this.#store = parts.store
+  constructor(deps: DisarmServiceDeps) {
+    this.#deps = deps
+    this.#clock = deps.clock
+    this.#store = deps.store
   }
 
   /** Resumes the operations of the previous process, and arms any watchdog whose deadline has passed. */
   start(): void {
     const now = this.#clock.now()
-    for (const kept of this.#store.load()) {
-      const row = adoptDisarmRow(kept, now)
-      if (row !== kept) this.#store.put(row)
-      this.#run(row)
+    for (const storedRow of this.#store.load()) {
+      const row = adjustDisarmAfterReboot(storedRow, now)
+      if (row !== storedRow) this.#store.put(row)
+      this.#startOrUpdateRun(row)
     }
   }
 
@@ -71,21 +71,21 @@ export class DisarmService implements NodeWatchdogs {
     return [...this.#runs.values()].flatMap(({ row }) => row ?? [])
   }
 
-  work(name: NodeName): NodeWatchdogProgress | undefined {
-    const found = this.#find(name)
+  work(name: NodeSelector): NodeWatchdogProgress | undefined {
+    const found = this.#findCluster(name)
     if (!found.ok) return undefined
-    return this.#runs.get(disarmKeyOf({ cluster: found.watch.cluster, node: name.node }))?.work() ?? IDLE_PROGRESS
+    return this.#runs.get(disarmKey({ cluster: found.watch.cluster, node: name.node }))?.work() ?? IDLE_PROGRESS
   }
 
-  async status(name: NodeName): Promise<NodeWatchdogStatus | undefined> {
-    const found = this.#find(name)
+  async status(name: NodeSelector): Promise<NodeWatchdogStatus | undefined> {
+    const found = this.#findCluster(name)
     if (!found.ok) return undefined
     const { watch } = found
     await watch.refresh(['status', 'votes', 'qdevice', 'ha', 'node'])
     const now = this.#clock.now()
     const model = buildClusterModel(watch.views(), now)
-    const shell = this.#shellOf(watch.cluster)
-    const facts = await nodeFacts(name.node, {
+    const shell = this.#findShell(watch.cluster)
+    const facts = await collectNodeFacts(name.node, {
       watch,
       model,
       nowS: now.wallMs / 1000,
@@ -93,65 +93,65 @@ export class DisarmService implements NodeWatchdogs {
     })
     const disarmed = this.rows().filter(({ cluster }) => cluster === watch.cluster)
     const endpoints = watch.endpoints().map(({ endpoint }) => ({ url: endpoint, trust: 'system' as const }))
-    const audited = { cluster: watch.cluster, model, nodes: [facts], endpoints, features: [], disarmed }
+    const auditInput = { cluster: watch.cluster, model, nodes: [facts], endpoints, features: [], disarmed }
     return {
       ...(this.work(name) ?? IDLE_PROGRESS),
       cluster: watch.cluster,
       facts,
       armed: model.ha?.value.armed ?? 'unknown',
-      findings: [...nodeFindings(audited, facts), ...quorumFindings(audited)],
+      findings: [...nodeFindings(auditInput, facts), ...quorumFindings(auditInput)],
     }
   }
 
-  async disarm(request: DisarmRequest): Promise<NodeWatchdogAnswer> {
+  async disarm(request: DisarmRequest): Promise<NodeWatchdogResponse> {
     const checked = await this.#check(request)
     if ('code' in checked) return checked
-    const { wanted, inside } = checked
-    if (!this.#store.put(wanted)) return failure('store-unavailable', DISARM_REFUSALS['store-unavailable'])
-    this.#run(wanted, inside)
-    const until = request.forMs === undefined ? 'permanently' : `for ${durationText(request.forMs)}`
-    const sentence = `The watchdog of ${request.node} is being disarmed ${until}.`
-    this.#parts.report(wanted, sentence, 'begun')
+    const { wanted: requestedRow, inside: inspection } = checked
+    if (!this.#store.put(requestedRow)) return failure('store-unavailable', DISARM_REFUSALS['store-unavailable'])
+    this.#startOrUpdateRun(requestedRow, inspection)
+    const durationLabel = request.forMs === undefined ? 'permanently' : `for ${formatDurationText(request.forMs)}`
+    const sentence = `The watchdog of ${request.node} is being disarmed ${durationLabel}.`
+    this.#deps.report(requestedRow, sentence, 'begun')
     return { ok: true, code: 'disarming', sentence }
   }
 
-  async whyNotDisarm(request: DisarmRequest): Promise<NodeWatchdogAnswer | undefined> {
+  async findDisarmBlocker(request: DisarmRequest): Promise<NodeWatchdogResponse | undefined> {
     const checked = await this.#check(request)
     return 'code' in checked ? checked : undefined
   }
 
   /** Checks whether a disarm request can proceed, without changing anything. */
-  async #check(request: DisarmRequest): Promise<NodeWatchdogAnswer | { wanted: DisarmRow; inside?: NodeInspection }> {
-    const found = this.#find(request)
+  async #check(request: DisarmRequest): Promise<NodeWatchdogResponse | { wanted: DisarmRow; inside?: NodeInspection }> {
+    const found = this.#findCluster(request)
     if (!found.ok) return found
     const { watch } = found
-    const key = disarmKeyOf({ cluster: watch.cluster, node: request.node })
+    const key = disarmKey({ cluster: watch.cluster, node: request.node })
     await watch.refresh(['version', 'status', 'votes', 'qdevice', 'ha'])
-    const wanted = this.#rowFor(request, watch.cluster, this.#runs.get(key)?.row)
-    const inside = wanted.permanent ? await this.#inspectNode(watch.cluster, request.node) : undefined
-    if (inside?.ok === false) return failure('no-inside', inside.sentence)
-    const refused = this.#refusalReason(wanted, watch, inside)
-    if (refused !== undefined) return { ok: refused.code === 'nothing-to-disarm', ...refused }
-    return { wanted, inside }
+    const requestedRow = this.#buildDisarmRow(request, watch.cluster, this.#runs.get(key)?.row)
+    const inspection = requestedRow.permanent ? await this.#inspectNode(watch.cluster, request.node) : undefined
+    if (inspection?.ok === false) return failure('no-inside', inspection.sentence)
+    const refusal = this.#refusalReason(requestedRow, watch, inspection)
+    if (refusal !== undefined) return { ok: refusal.code === 'nothing-to-disarm', ...refusal }
+    return { wanted: requestedRow, inside: inspection }
   }
 
-  async arm({ by, ...name }: NodeName & { readonly by: string }): Promise<NodeWatchdogAnswer> {
-    const found = this.#find(name)
+  async arm({ by, ...name }: NodeSelector & { readonly by: string }): Promise<NodeWatchdogResponse> {
+    const found = this.#findCluster(name)
     if (!found.ok) return found
     const { cluster } = found.watch
-    const known =
-      this.#runs.get(disarmKeyOf({ cluster, node: name.node }))?.row ??
+    const existing =
+      this.#runs.get(disarmKey({ cluster, node: name.node }))?.row ??
       (await this.#recordForExternalDisarm(name.node, by, found.watch))
-    if ('code' in known) return known
+    if ('code' in existing) return existing
     const now = this.#clock.now()
-    const { settledAt: _, askedAt: __, ...rest } = known
+    const { settledAt: _, askedAt: __, ...rest } = existing
     // An explicit request from an operator also arms HA if it was disarmed outside this program.
     const isDisarmed = buildClusterModel(found.watch.views(), now).ha?.value.armed === 'disarmed'
     const mustRearmHa = rest.mustRearmHa || isDisarmed
     const row = { ...rest, mustRearmHa, goal: 'armed' as const, by, since: now, note: 'Arming has started.' }
     // Arming proceeds even if the write fails, because armed is the safe state.
     this.#store.put(row)
-    this.#run(row)
+    this.#startOrUpdateRun(row)
     const next = decideSettingRelease(mustRearmHa ? this.#haDisarmOwners(cluster, name.node) : [])
     const sentence =
       next.do === 'undo'
@@ -167,12 +167,12 @@ export class DisarmService implements NodeWatchdogs {
     node: string,
     by: string,
     watch: ClusterWatch,
-  ): Promise<DisarmRow | NodeWatchdogAnswer> {
+  ): Promise<DisarmRow | NodeWatchdogResponse> {
     const { cluster } = watch
     await watch.refresh(['status', 'ha'])
-    const inside = await this.#inspectNode(cluster, node)
+    const inspection = await this.#inspectNode(cluster, node)
     const now = this.#clock.now()
-    const { trusted, armed } = observeForDisarm(buildClusterModel(watch.views(), now), {
+    const { trusted, armed } = buildDisarmObservation(buildClusterModel(watch.views(), now), {
       node,
       now,
       reached: false,
@@ -185,7 +185,7 @@ export class DisarmService implements NodeWatchdogs {
       )
     const mustRearmHa = armed === 'disarmed' || armed === 'disarming'
     const muxModified =
-      inside?.ok === true && (isWatchdogMuxMasked(inside.facts) || !isWatchdogMuxRunning(inside.facts))
+      inspection?.ok === true && (isWatchdogMuxMasked(inspection.facts) || !isWatchdogMuxRunning(inspection.facts))
     if (!mustRearmHa && !muxModified) {
       return {
         ok: true,
@@ -197,7 +197,7 @@ export class DisarmService implements NodeWatchdogs {
     return { cluster, node, goal: 'armed', by, madeAt: now, since: now, mustRearmHa, muxModified, ...rest }
   }
 
-  #rowFor(request: DisarmRequest, cluster: string, known: DisarmRow | undefined): DisarmRow {
+  #buildDisarmRow(request: DisarmRequest, cluster: string, existing: DisarmRow | undefined): DisarmRow {
     const { node, by, reason, forMs, mode, acceptsQuorumLoss } = request
     const now = this.#clock.now()
     return {
@@ -210,77 +210,77 @@ export class DisarmService implements NodeWatchdogs {
       madeAt: now,
       acceptsQuorumLoss,
       // Remember whether an earlier request asked HA to disarm, because that change must still be undone.
-      mustRearmHa: known?.mustRearmHa ?? false,
-      muxModified: known?.muxModified ?? false,
+      mustRearmHa: existing?.mustRearmHa ?? false,
+      muxModified: existing?.muxModified ?? false,
       since: now,
       note: 'Disarming has started.',
       reason,
-      ...(forMs === undefined ? {} : { forMs, rearmAt: later(now, forMs) }),
+      ...(forMs === undefined ? {} : { forMs, rearmAt: addMs(now, forMs) }),
     }
   }
 
-  #refusalReason(wanted: DisarmRow, watch: ClusterWatch, inside: NodeInspection | undefined) {
+  #refusalReason(requestedRow: DisarmRow, watch: ClusterWatch, inspection: NodeInspection | undefined) {
     const now = this.#clock.now()
-    const observation = observeForDisarm(buildClusterModel(watch.views(), now), {
-      node: wanted.node,
+    const observation = buildDisarmObservation(buildClusterModel(watch.views(), now), {
+      node: requestedRow.node,
       now,
-      reached: this.#shellOf(watch.cluster)?.reaches(wanted.node) === true,
+      reached: this.#findShell(watch.cluster)?.reaches(requestedRow.node) === true,
       owners: this.#haDisarmOwners(watch.cluster),
-      inside,
+      inside: inspection,
     })
-    return checkDisarm(wanted, observation)
+    return checkDisarm(requestedRow, observation)
   }
 
   async #inspectNode(cluster: string, node: string): Promise<NodeInspection | undefined> {
-    const shell = this.#shellOf(cluster)
+    const shell = this.#findShell(cluster)
     if (shell?.reaches(node) !== true) return undefined
-    const looked = await shell.look(node)
+    const result = await shell.inspect(node)
     const at = this.#clock.now()
-    return looked.ok ? { ok: true, at, facts: looked.facts } : { ok: false, at, sentence: looked.sentence }
+    return result.ok ? { ok: true, at, facts: result.facts } : { ok: false, at, sentence: result.sentence }
   }
 
-  #run(row: DisarmRow, inside?: NodeInspection): void {
-    const key = disarmKeyOf(row)
-    const known = this.#runs.get(key)
-    if (known !== undefined) return known.replace(row)
+  #startOrUpdateRun(row: DisarmRow, inspection?: NodeInspection): void {
+    const key = disarmKey(row)
+    const existing = this.#runs.get(key)
+    if (existing !== undefined) return existing.replace(row)
     const { cluster } = row
     const run = new DisarmRun(
       row,
       {
-        ...this.#parts,
-        watch: () => this.#parts.watches().find((watch) => watch.cluster === cluster),
-        shell: () => this.#shellOf(cluster),
+        ...this.#deps,
+        watch: () => this.#deps.watches().find((watch) => watch.cluster === cluster),
+        shell: () => this.#findShell(cluster),
         owners: () => this.#haDisarmOwners(cluster, row.node),
       },
-      inside,
+      inspection,
     )
     this.#runs.set(key, run)
     run.start()
   }
 
   #haDisarmOwners(cluster: string, exceptNode?: string): readonly SettingOwner[] {
-    return settingOwnersOf(this.#parts.state(), cluster, 'ha-disarmed', exceptNode && `disarm/${exceptNode}`)
+    return listSettingOwners(this.#deps.state(), cluster, 'ha-disarmed', exceptNode && `disarm/${exceptNode}`)
   }
 
-  #shellOf(cluster: string): NodeShell | undefined {
-    return this.#parts.shells().find((shell) => shell.cluster === cluster)
+  #findShell(cluster: string): NodeShell | undefined {
+    return this.#deps.shells().find((shell) => shell.cluster === cluster)
   }
 
-  #find({ cluster, node }: NodeName): ClusterLookup {
-    const among = this.#parts.watches().filter((watch) => cluster === undefined || watch.cluster === cluster)
-    if (among.length === 0) {
+  #findCluster({ cluster, node }: NodeSelector): ClusterLookup {
+    const candidates = this.#deps.watches().filter((watch) => cluster === undefined || watch.cluster === cluster)
+    if (candidates.length === 0) {
       const sentence =
         cluster === undefined ? 'No Proxmox cluster is configured.' : `There is no cluster named ${cluster}.`
       return failure('no-such-node', sentence)
     }
-    const has = among.filter((watch) => {
+    const matches = candidates.filter((watch) => {
       const views = Object.values(watch.views().views)
       return views.some((view) => view.node === node || view.status?.value.members.some(({ name }) => name === node))
     })
-    const [watch, another] = has.length === 0 ? this.#clustersWithRecord(among, node) : has
+    const [watch, secondMatch] = matches.length === 0 ? this.#clustersWithRecord(candidates, node) : matches
     if (watch === undefined) return failure('no-such-node', `No cluster has a node named ${node}.`)
-    if (another === undefined) return { ok: true, watch }
-    const names = has.map((each) => each.cluster).join(', ')
+    if (secondMatch === undefined) return { ok: true, watch }
+    const names = matches.map((match) => match.cluster).join(', ')
     return failure('no-such-node', `Several clusters have a node named ${node}. Specify one of: ${names}.`)
   }
 
@@ -288,8 +288,8 @@ export class DisarmService implements NodeWatchdogs {
    * Returns the clusters that have a disarm record for a node, so that the node's watchdog can be armed even while its
    * cluster is not responding.
    */
-  #clustersWithRecord(among: readonly ClusterWatch[], node: string): readonly ClusterWatch[] {
-    return among.filter(({ cluster }) => this.#runs.get(disarmKeyOf({ cluster, node }))?.row !== undefined)
+  #clustersWithRecord(candidates: readonly ClusterWatch[], node: string): readonly ClusterWatch[] {
+    return candidates.filter(({ cluster }) => this.#runs.get(disarmKey({ cluster, node }))?.row !== undefined)
   }
 }
 
@@ -301,7 +301,7 @@ const IDLE_PROGRESS: NodeWatchdogProgress = { working: false, steps: [] }
 export function createDisarmStore(journal: ServiceJournal): DisarmStore {
   return {
     load: () => Object.values(journal.state().disarms),
-    put: (row) => journal.write([{ collection: 'disarms', key: disarmKeyOf(row), value: row }]),
-    remove: (row) => journal.write([{ collection: 'disarms', key: disarmKeyOf(row), value: undefined }]),
+    put: (row) => journal.write([{ collection: 'disarms', key: disarmKey(row), value: row }]),
+    remove: (row) => journal.write([{ collection: 'disarms', key: disarmKey(row), value: undefined }]),
   }
 }

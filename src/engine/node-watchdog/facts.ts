@@ -5,7 +5,7 @@ import type { Result } from '../../core/result.ts'
 import type { ClusterWatch, JournalQuery } from '../../ports/cluster.ts'
 import type { NodeShell } from '../../ports/node-shell.ts'
 
-export type NodeFactsParts = {
+export type NodeFactsDeps = {
   readonly watch: ClusterWatch
   readonly shell?: NodeShell
   readonly model: ClusterModel
@@ -23,24 +23,28 @@ const TAIL_LINES = 2_000
 const MAX_BYTES = 1024 * 1024
 
 /** Collects the facts about one node's watchdog from its journal since boot, and over SSH if that is configured. */
-export async function nodeFacts(node: string, parts: NodeFactsParts): Promise<NodeFacts> {
-  const { model, shell, signal } = parts
-  const known = model.nodes.find(({ name }) => name === node)
+export async function collectNodeFacts(node: string, deps: NodeFactsDeps): Promise<NodeFacts> {
+  const { model, shell, signal } = deps
+  const nodeModel = model.nodes.find(({ name }) => name === node)
   const base = {
     node,
     master: model.ha?.value.master?.node === node && model.ha.value.armed !== 'disarmed',
-    online: known?.online,
-    lrm: known?.lrm,
+    online: nodeModel?.online,
+    lrm: nodeModel?.lrm,
   }
-  if (known?.online === false) return base
-  const [journal, inside] = await Promise.all([
-    readJournalLines(node, known?.uptimeS, parts),
-    shell?.reaches(node) === true ? shell.look(node, signal) : undefined,
+  if (nodeModel?.online === false) return base
+  const [journal, inspection] = await Promise.all([
+    readJournalLines(node, nodeModel?.uptimeS, deps),
+    shell?.reaches(node) === true ? shell.inspect(node, signal) : undefined,
   ])
   return {
     ...base,
-    ...(journal.ok ? { journal: parseWatchdogMuxJournal(node, journal.lines) } : { journalTrouble: journal.sentence }),
-    ...(inside === undefined ? {} : inside.ok ? { inside: inside.facts } : { insideTrouble: inside.sentence }),
+    ...(journal.ok ? { journal: parseWatchdogMuxJournal(node, journal.lines) } : { journalError: journal.sentence }),
+    ...(inspection === undefined
+      ? {}
+      : inspection.ok
+        ? { inside: inspection.facts }
+        : { inspectionError: inspection.sentence }),
   }
 }
 
@@ -49,17 +53,18 @@ type JournalLinesResult = Result<{ lines: readonly string[] }>
 async function readJournalLines(
   node: string,
   uptimeS: number | undefined,
-  { watch, nowS, signal }: NodeFactsParts,
+  { watch, nowS, signal }: NodeFactsDeps,
 ): Promise<JournalLinesResult> {
-  const ask = (query: JournalQuery) => watch.journal(node, { ...query, maxBytes: MAX_BYTES }, signal)
+  const queryJournal = (query: JournalQuery) => watch.journal(node, { ...query, maxBytes: MAX_BYTES }, signal)
   const bootS = uptimeS === undefined ? undefined : Math.floor(nowS - uptimeS)
-  const begin = bootS === undefined ? undefined : await ask({ sinceS: bootS - 30, untilS: bootS + BOOT_LOG_WINDOW_S })
-  if (begin?.ok === false) return begin
-  const tail = await ask({ lastEntries: TAIL_LINES })
+  const bootLog =
+    bootS === undefined ? undefined : await queryJournal({ sinceS: bootS - 30, untilS: bootS + BOOT_LOG_WINDOW_S })
+  if (bootLog?.ok === false) return bootLog
+  const tail = await queryJournal({ lastEntries: TAIL_LINES })
   if (!tail.ok) return tail
-  const first = begin?.value.lines ?? []
+  const bootLines = bootLog?.value.lines ?? []
   // If the node booted recently, the two journal queries overlap, so the duplicate lines are dropped.
-  const last = first.at(-1)
-  const from = last === undefined ? -1 : tail.value.lines.lastIndexOf(last)
-  return { ok: true, lines: [...first, ...tail.value.lines.slice(from + 1)] }
+  const lastBootLine = bootLines.at(-1)
+  const overlapIndex = lastBootLine === undefined ? -1 : tail.value.lines.lastIndexOf(lastBootLine)
+  return { ok: true, lines: [...bootLines, ...tail.value.lines.slice(overlapIndex + 1)] }
 }

@@ -1,17 +1,17 @@
 import { buildClusterModel } from '../../core/cluster/model.ts'
-import { nextStep, rearmIfExpired, withGoalArmed } from '../../core/node-watchdog/next-step.ts'
-import { observeForDisarm } from '../../core/node-watchdog/observation.ts'
+import { nextNodeWatchdogStep, rearmIfExpired, withGoalArmed } from '../../core/node-watchdog/next-step.ts'
+import { buildDisarmObservation } from '../../core/node-watchdog/observation.ts'
 import type { DisarmObservation, DisarmStep, NodeInspection } from '../../core/node-watchdog/types.ts'
 import type { ActionResult } from '../../core/state/features/cluster-actions.ts'
 import type { DisarmRow } from '../../core/state/features/disarm.ts'
-import { type At, elapsedMs } from '../../core/time.ts'
+import { elapsedMs, type Instant } from '../../core/time.ts'
 import type { Action, Actions } from '../../ports/actions.ts'
 import type { Clock } from '../../ports/clock.ts'
 import type { ClusterWatch } from '../../ports/cluster.ts'
 import type { NodeShell } from '../../ports/node-shell.ts'
 import type { DisarmStore, NodeWatchdogProgress } from '../../ports/node-watchdog.ts'
 
-export type DisarmRunParts = {
+export type DisarmRunDeps = {
   readonly clock: Clock
   /** Returns the cluster's client. It is called each time, because a configuration reload may replace the client. */
   readonly watch: () => ClusterWatch | undefined
@@ -27,7 +27,7 @@ export type DisarmRunParts = {
 
 const POLL_MS = 2_000
 const REARM_OVERDUE_MS = 300_000
-const MAX_STEPS = 100
+const MAX_PROGRESS_STEPS = 100
 const MAX_SLEEP_MS = 3_600_000
 const REFRESHED_SECTIONS = ['status', 'votes', 'qdevice', 'ha'] as const
 /** The failure codes that a retry cannot fix. */
@@ -41,7 +41,7 @@ const PERMANENT_FAILURES: ReadonlySet<string> = new Set([
 
 /** Moves one node's watchdog to the requested state step by step, and runs until all changes have been undone. */
 export class DisarmRun {
-  readonly #parts: DisarmRunParts
+  readonly #deps: DisarmRunDeps
   readonly #closing = new AbortController()
   #row: DisarmRow | undefined
   #nodeInspection: NodeInspection | undefined
@@ -51,10 +51,10 @@ export class DisarmRun {
   #rearmOverdue = false
   #loop: Promise<void> = Promise.resolve()
 
-  constructor(row: DisarmRow, parts: DisarmRunParts, inside?: NodeInspection) {
+  constructor(row: DisarmRow, deps: DisarmRunDeps, inspection?: NodeInspection) {
     this.#row = row
-    this.#parts = parts
-    this.#nodeInspection = inside
+    this.#deps = deps
+    this.#nodeInspection = inspection
   }
 
   start(): void {
@@ -63,12 +63,12 @@ export class DisarmRun {
 
   /** Switches to a new request for the same node. The caller must already have stored the request. */
   replace(row: DisarmRow): void {
-    const ended = this.#row === undefined
+    const hasEnded = this.#row === undefined
     this.#row = row
     // Clear the progress messages of the earlier request, which may wrongly say that it is safe to work on the node.
     this.#steps = []
     this.#sleepAbort.abort()
-    if (ended) this.start()
+    if (hasEnded) this.start()
   }
 
   get row(): DisarmRow | undefined {
@@ -91,29 +91,29 @@ export class DisarmRun {
     while (!this.#closing.signal.aborted) {
       const before = this.#row
       if (before === undefined) return
-      const row = rearmIfExpired(before, { now: this.#parts.clock.now() })
+      const row = rearmIfExpired(before, { now: this.#deps.clock.now() })
       if (row !== before) {
         // Arming proceeds even if this write fails, because a restarted process would also find the deadline expired.
         this.#saveRow(row)
         this.#addProgress(row.note)
         // Report the cancellation, because an operator may still be waiting for the watchdog to be disarmed.
-        if (before.settledAt === undefined) this.#parts.report(row, row.note, 'trouble')
+        if (before.settledAt === undefined) this.#deps.report(row, row.note, 'trouble')
       }
       const observation = await this.#observe(row)
       // A new request may have arrived in the meantime.
       if (this.#row !== row || this.#closing.signal.aborted) continue
-      await this.#executeStep(nextStep(row, observation), row, observation)
+      await this.#executeStep(nextNodeWatchdogStep(row, observation), row, observation)
     }
   }
 
   async #observe(row: DisarmRow): Promise<DisarmObservation> {
-    const { clock, owners, shell } = this.#parts
-    const watch = this.#parts.watch()
-    const resting = row.settledAt !== undefined && row.goal === 'disarmed'
-    if (watch !== undefined && !resting) await watch.refresh(REFRESHED_SECTIONS)
+    const { clock, owners, shell } = this.#deps
+    const watch = this.#deps.watch()
+    const isDisarmed = row.settledAt !== undefined && row.goal === 'disarmed'
+    if (watch !== undefined && !isDisarmed) await watch.refresh(REFRESHED_SECTIONS)
     const now = clock.now()
     const views = watch?.views()
-    return observeForDisarm(views === undefined ? undefined : buildClusterModel(views, now), {
+    return buildDisarmObservation(views === undefined ? undefined : buildClusterModel(views, now), {
       node: row.node,
       now,
       reached: shell()?.reaches(row.node) === true,
@@ -123,7 +123,7 @@ export class DisarmRun {
   }
 
   async #executeStep(step: DisarmStep, row: DisarmRow, observation: DisarmObservation): Promise<void> {
-    const { clock } = this.#parts
+    const { clock } = this.#deps
     switch (step.do) {
       case 'look':
         this.#nodeInspection = await this.#inspectNode(row.node)
@@ -141,7 +141,7 @@ export class DisarmRun {
       case 'settle':
         this.#saveRow({ ...row, settledAt: clock.now(), note: step.sentence })
         this.#addProgress(step.sentence)
-        this.#parts.report(row, step.sentence, 'disarmed')
+        this.#deps.report(row, step.sentence, 'disarmed')
         return
       case 'turn-back':
         this.#cancelDisarm(row, step.sentence)
@@ -155,37 +155,38 @@ export class DisarmRun {
   async #disarmHa(row: DisarmRow, observation: DisarmObservation): Promise<void> {
     // If another operation has already disarmed HA, use the disarm mode of that operation, because HA ignores a second
     // request.
-    const joined = observation.armed === 'disarmed' ? observation.owners.find(({ undoes }) => undoes) : undefined
-    const asked = {
+    const existingOwner =
+      observation.armed === 'disarmed' ? observation.owners.find(({ mustUndo }) => mustUndo) : undefined
+    const requestedRow = {
       ...row,
-      mode: joined?.mode ?? row.mode,
+      mode: existingOwner?.mode ?? row.mode,
       mustRearmHa: true,
-      askedAt: this.#parts.clock.now(),
+      askedAt: this.#deps.clock.now(),
       note: 'Asking HA to release the watchdogs.',
     }
-    if (!this.#saveRow(asked))
+    if (!this.#saveRow(requestedRow))
       return this.#cancelDisarm(row, 'Disarming was cancelled: the state database cannot be written.')
-    this.#addProgress(asked.note)
+    this.#addProgress(requestedRow.note)
     if (observation.trusted && observation.armed === 'disarmed') return
     const result = await this.#perform('disarm', row, { do: 'quiet-ha', method: 'disarm', mode: row.mode })
     // A new request may have arrived in the meantime.
-    if (result.outcome === 'done' || this.#row !== asked) return
+    if (result.outcome === 'done' || this.#row !== requestedRow) return
     this.#addProgress(result.sentence)
     // A refused request had no effect, but changes from earlier requests must still be undone.
     if (PERMANENT_FAILURES.has(result.code))
-      this.#cancelDisarm({ ...asked, mustRearmHa: row.mustRearmHa }, result.sentence)
+      this.#cancelDisarm({ ...requestedRow, mustRearmHa: row.mustRearmHa }, result.sentence)
   }
 
   async #armHa(row: DisarmRow): Promise<void> {
-    this.#saveRow({ ...row, askedAt: this.#parts.clock.now(), note: 'Arming HA again.' })
+    this.#saveRow({ ...row, askedAt: this.#deps.clock.now(), note: 'Arming HA again.' })
     this.#addProgress('Arming HA again.')
     const result = await this.#perform('arm-ha', row, { do: 'arm-ha', method: 'disarm' })
     if (result.outcome !== 'done') this.#addProgress(result.sentence)
   }
 
   async #runNodeCommand(step: Extract<DisarmStep, { readonly do: 'act' }>, row: DisarmRow): Promise<void> {
-    const kept = this.#saveRow({ ...row, muxModified: true, note: step.sentence })
-    if (!kept && row.goal === 'disarmed')
+    const isSaved = this.#saveRow({ ...row, muxModified: true, note: step.sentence })
+    if (!isSaved && row.goal === 'disarmed')
       return this.#cancelDisarm(row, 'Disarming was cancelled: the state database cannot be written.')
     this.#addProgress(step.sentence)
     const purpose = row.goal === 'disarmed' ? 'disarm' : 'order'
@@ -198,62 +199,62 @@ export class DisarmRun {
   }
 
   #perform(purpose: Action['purpose'], { cluster }: DisarmRow, work: Action['work']): Promise<ActionResult> {
-    return this.#parts.actions.perform({ purpose, cluster, work }, this.#closing.signal)
+    return this.#deps.actions.perform({ purpose, cluster, work }, this.#closing.signal)
   }
 
   #cancelDisarm(row: DisarmRow, sentence: string): void {
-    const back = withGoalArmed(row, { now: this.#parts.clock.now() }, sentence)
-    this.#saveRow(back)
+    const rearmRow = withGoalArmed(row, { now: this.#deps.clock.now() }, sentence)
+    this.#saveRow(rearmRow)
     this.#addProgress(sentence)
-    this.#parts.report(back, sentence, 'trouble')
+    this.#deps.report(rearmRow, sentence, 'trouble')
   }
 
   async #removeRecord(row: DisarmRow, sentence: string): Promise<void> {
-    if (!this.#parts.store.remove(row)) {
+    if (!this.#deps.store.remove(row)) {
       this.#addProgress(`${sentence} Saving this to the state database failed; retrying.`)
       return this.#sleep(row)
     }
     this.#row = undefined
     this.#addProgress(sentence)
-    if (this.#rearmOverdue) this.#parts.late(row, undefined)
+    if (this.#rearmOverdue) this.#deps.late(row, undefined)
     this.#rearmOverdue = false
-    this.#parts.report(row, sentence, 'armed')
+    this.#deps.report(row, sentence, 'armed')
   }
 
   async #inspectNode(node: string): Promise<NodeInspection> {
-    const looked = await this.#parts.shell()?.look(node, this.#closing.signal)
-    const at = this.#parts.clock.now()
-    if (looked === undefined) return { ok: false, at, sentence: `SSH is no longer configured for ${node}.` }
-    return looked.ok ? { ok: true, at, facts: looked.facts } : { ok: false, at, sentence: looked.sentence }
+    const result = await this.#deps.shell()?.inspect(node, this.#closing.signal)
+    const at = this.#deps.clock.now()
+    if (result === undefined) return { ok: false, at, sentence: `SSH is no longer configured for ${node}.` }
+    return result.ok ? { ok: true, at, facts: result.facts } : { ok: false, at, sentence: result.sentence }
   }
 
   #saveRow(row: DisarmRow): boolean {
-    const kept = this.#parts.store.put(row)
+    const isSaved = this.#deps.store.put(row)
     this.#row = row
-    return kept
+    return isSaved
   }
 
   /** Appends a progress step, unless it repeats the previous one. */
   #addProgress(sentence: string): void {
     if (this.#steps.at(-1)?.sentence === sentence) return
     this.#lastStepId += 1
-    const step = { id: this.#lastStepId, at: this.#parts.clock.now(), sentence }
-    this.#steps = [...this.#steps, step].slice(-MAX_STEPS)
+    const step = { id: this.#lastStepId, at: this.#deps.clock.now(), sentence }
+    this.#steps = [...this.#steps, step].slice(-MAX_PROGRESS_STEPS)
   }
 
-  #reportIfOverdue(row: DisarmRow, sentence: string, now: At): void {
+  #reportIfOverdue(row: DisarmRow, sentence: string, now: Instant): void {
     if (row.goal !== 'armed' || elapsedMs(row.since, now) < REARM_OVERDUE_MS) return
     this.#rearmOverdue = true
-    this.#parts.late(row, `The watchdog of ${row.node} should have been armed again by now, but is not. ${sentence}`)
+    this.#deps.late(row, `The watchdog of ${row.node} should have been armed again by now, but is not. ${sentence}`)
   }
 
   /** Sleeps until the next poll. Once the watchdog is disarmed, no polling is needed before the deadline. */
   async #sleep(row: DisarmRow): Promise<void> {
-    const { clock } = this.#parts
-    const rests = row.settledAt !== undefined && row.goal === 'disarmed'
+    const { clock } = this.#deps
+    const isDisarmed = row.settledAt !== undefined && row.goal === 'disarmed'
     const dueMs = row.rearmAt === undefined ? MAX_SLEEP_MS : Math.max(0, elapsedMs(clock.now(), row.rearmAt))
     this.#sleepAbort = new AbortController()
     if (this.#closing.signal.aborted) return
-    await clock.sleep(rests ? Math.min(dueMs, MAX_SLEEP_MS) : POLL_MS, this.#sleepAbort.signal)
+    await clock.sleep(isDisarmed ? Math.min(dueMs, MAX_SLEEP_MS) : POLL_MS, this.#sleepAbort.signal)
   }
 }

@@ -1,5 +1,7 @@
+import { formatDurationText } from '../../core/format.ts'
 import { findHealthierMember } from '../../core/pair/members.ts'
 import {
+  checkEtcdPrefix,
   type EtcdEntries,
   HEAD_KEY,
   type HeadRecord,
@@ -9,37 +11,35 @@ import {
   parseHead,
   parseLeader,
   ROWS_KEY_PREFIX,
-  whyEtcdPrefixUnusable,
 } from '../../core/pair/records.ts'
 import { isSharedKey, sharedRows } from '../../core/pair/rows.ts'
-import { durationText } from '../../core/phrase.ts'
 import { failure } from '../../core/result.ts'
-import type { MultiInstanceStatus, Role } from '../../core/state/features/pair.ts'
-import { metaOf, roundOf } from '../../core/state/initial.ts'
+import type { InstanceRole, MultiInstanceStatus } from '../../core/state/features/pair.ts'
+import { getMeta, getRoundState } from '../../core/state/initial.ts'
 import type { PairInput } from '../../core/state/types.ts'
 import type { SharedStoreResult } from '../../ports/pair.ts'
-import { PendingPowerOns } from './debts.ts'
-import type { PairParts } from './parts.ts'
+import type { PairDeps } from './deps.ts'
+import { PendingPowerOns } from './pending-power-ons.ts'
 import { Replica } from './replica.ts'
-import { Roster } from './roster.ts'
+import { InstanceRoster } from './roster.ts'
 import { LeadershipTerm } from './term.ts'
 
-const DONE = { ok: true } as const
+const OK = { ok: true } as const
 
 /**
  * Determines whether this instance is the leader or a follower. The instance only acts as leader while etcd confirms
  * its leadership. The local clock can end a leadership term, but never start or extend one.
  */
 export class Election {
-  role: Role = 'follower'
+  role: InstanceRole = 'follower'
   term: LeadershipTerm | undefined
   leader: Leader | undefined
   head: HeadRecord | undefined
   hasContactedEtcd = false
-  readonly roster: Roster
+  readonly roster: InstanceRoster
   readonly replica: Replica
   readonly pendingPowerOns: PendingPowerOns
-  readonly #parts: PairParts
+  readonly #deps: PairDeps
   #lease: string | undefined
   /** The etcd lease of a leadership term that has ended. No other instance can become leader until it is revoked. */
   #leaseToRevoke: string | undefined
@@ -52,12 +52,12 @@ export class Election {
   #isSyncedWithLeader = false
   #tickWaiters: (() => void)[] = []
 
-  constructor(parts: PairParts) {
-    this.#parts = parts
-    this.roster = new Roster(parts)
-    this.replica = new Replica(parts)
-    this.pendingPowerOns = new PendingPowerOns(parts, {
-      isInformed: () => this.#isSyncedWithLeader,
+  constructor(deps: PairDeps) {
+    this.#deps = deps
+    this.roster = new InstanceRoster(deps)
+    this.replica = new Replica(deps)
+    this.pendingPowerOns = new PendingPowerOns(deps, {
+      hasLeaderState: () => this.#isSyncedWithLeader,
       refresh: () => new Promise((resolve) => this.#tickWaiters.push(resolve)),
     })
     this.#leaderSeenMs = this.#nowMs()
@@ -71,7 +71,7 @@ export class Election {
 
   /** Returns the reason why this instance must not cut power now, if any. */
   refusal(): string | undefined {
-    const { name } = this.#parts.settings
+    const { name } = this.#deps.settings
     const { leader, trouble } = this
     if (trouble !== undefined) return `${name} cannot use etcd. ${trouble}`
     if (this.term !== undefined) return undefined
@@ -80,8 +80,8 @@ export class Election {
     return `${name} is not the leader. Send the request to ${leader.name}${leader.url === undefined ? '' : ` (${leader.url})`}.`
   }
 
-  begin(storeLost: string | undefined): void {
-    this.#stateLossReason = storeLost
+  begin(stateLossReason: string | undefined): void {
+    this.#stateLossReason = stateLossReason
     this.#leaderSeenMs = this.#nowMs()
     this.#reportState()
     this.pendingPowerOns.load()
@@ -90,31 +90,31 @@ export class Election {
   async leave(): Promise<void> {
     if (this.term !== undefined) this.replica.advanceTo(this.term.count)
     this.term?.end('The watchdog is stopping.')
-    if (this.#lease !== undefined) await this.#parts.store.revoke(this.#lease)
+    if (this.#lease !== undefined) await this.#deps.store.revoke(this.#lease)
   }
 
   /** Runs one election cycle: renews the lease, reads etcd, and then leads or follows. */
   async tick(): Promise<void> {
-    const awaiting = this.#tickWaiters.splice(0)
-    const done = await this.#syncWithEtcd()
+    const waiters = this.#tickWaiters.splice(0)
+    const result = await this.#syncWithEtcd()
     this.hasContactedEtcd = true
-    this.#etcdError = done.ok ? undefined : done.sentence
-    if (!done.ok) this.#isSyncedWithLeader = false
+    this.#etcdError = result.ok ? undefined : result.sentence
+    if (!result.ok) this.#isSyncedWithLeader = false
     if (this.term !== undefined && this.trouble === undefined) this.#leaderSeenMs = this.#nowMs()
     this.#reportStateIfChanged()
-    for (const resolve of awaiting) resolve()
+    for (const resolve of waiters) resolve()
   }
 
   /**
    * Switches this instance to running on its own if no instance has been seen as the leader for a whole lease period.
    */
   checkLeaderTimeout(): void {
-    const { leaseMs, name } = this.#parts.settings
+    const { leaseMs, name } = this.#deps.settings
     if (this.role === 'detached' || this.#nowMs() - this.#leaderSeenMs < leaseMs) return
     // If the last etcd request succeeded, the timeout means that this process was suspended. In that case etcd is
     // queried again before an alert is raised.
     const wasSuspended = this.trouble === undefined && (this.term !== undefined || this.#isSyncedWithLeader)
-    this.#stepDown(`etcd has not confirmed its leadership for ${durationText(leaseMs)}.`)
+    this.#stepDown(`etcd has not confirmed its leadership for ${formatDurationText(leaseMs)}.`)
     if (wasSuspended) {
       this.#leaderSeenMs = this.#nowMs()
       return
@@ -122,36 +122,36 @@ export class Election {
     this.leader = undefined
     this.replica.discard()
     this.#setRole('detached')
-    const sentence = `${name} has not seen a leader for ${durationText(leaseMs)}. It will keep monitoring and alerting on its own, but will not switch anything off.`
-    this.#parts.feed({ kind: 'noted', code: 'pair-detached', sentence })
+    const sentence = `${name} has not seen a leader for ${formatDurationText(leaseMs)}. It will keep monitoring and alerting on its own, but will not switch anything off.`
+    this.#deps.dispatch({ kind: 'noted', code: 'pair-detached', sentence })
   }
 
   async #syncWithEtcd(): Promise<SharedStoreResult> {
-    const held = await this.#renewOrGrantLease()
-    if (!held.ok) return held
-    const { lease } = held
-    const askedAt = this.#parts.clock.now()
-    const live = await this.#read([LIVE_KEY_PREFIX])
+    const leaseResult = await this.#renewOrGrantLease()
+    if (!leaseResult.ok) return leaseResult
+    const { lease } = leaseResult
+    const requestedAt = this.#deps.clock.now()
+    const liveKeys = await this.#read([LIVE_KEY_PREFIX])
     // The term and its lease may have ended in the meantime.
-    if (!live.ok || this.#lease !== lease) return live
-    const { entries } = live
+    if (!liveKeys.ok || this.#lease !== lease) return liveKeys
+    const { entries } = liveKeys
     this.leader = parseLeader(entries.get(LEADER_KEY))
     this.head = parseHead(entries.get(HEAD_KEY))
     const hasJoined = this.roster.take(entries, lease)
-    if (this.term === undefined) this.replica.syncClock(this.head, askedAt)
+    if (this.term === undefined) this.replica.syncClock(this.head, requestedAt)
     this.roster.countAheadOfEtcd = this.term === undefined ? this.replica.countIfAheadOfEtcd(this.head) : undefined
-    const done = await (this.term === undefined ? this.#follow(lease) : this.#lead(this.term, entries, hasJoined))
-    return done.ok && this.#lease === lease ? this.roster.publish(entries, lease) : done
+    const result = await (this.term === undefined ? this.#follow(lease) : this.#lead(this.term, entries, hasJoined))
+    return result.ok && this.#lease === lease ? this.roster.publish(entries, lease) : result
   }
 
-  async #read(folders: readonly string[]): Promise<SharedStoreResult<{ entries: EtcdEntries }>> {
-    const read = await this.#parts.store.read(folders)
-    const unusable = read.ok ? whyEtcdPrefixUnusable(read.entries) : undefined
-    return unusable === undefined ? read : failure('unusable', unusable)
+  async #read(prefixes: readonly string[]): Promise<SharedStoreResult<{ entries: EtcdEntries }>> {
+    const read = await this.#deps.store.read(prefixes)
+    const unusableReason = read.ok ? checkEtcdPrefix(read.entries) : undefined
+    return unusableReason === undefined ? read : failure('unusable', unusableReason)
   }
 
   async #renewOrGrantLease(): Promise<SharedStoreResult<{ lease: string }>> {
-    const { store } = this.#parts
+    const { store } = this.#deps
     const lease = this.#lease
     if (lease !== undefined) {
       const renewed = await store.renew(lease)
@@ -176,19 +176,19 @@ export class Election {
     if (leader?.lease === lease) return this.#takeOver(lease)
     if (leader === undefined || !replica.canAdopt(head)) {
       this.#isSyncedWithLeader = false
-      return leader === undefined && this.#mayCampaign() ? this.#campaign(lease) : DONE
+      return leader === undefined && this.#mayCampaign() ? this.#campaign(lease) : OK
     }
     if (!replica.isCurrent(head)) {
-      const all = await this.#read([LIVE_KEY_PREFIX, ROWS_KEY_PREFIX])
-      if (!all.ok) return all
-      const newest = parseHead(all.entries.get(HEAD_KEY))
-      if (!replica.canAdopt(newest)) return DONE
-      this.#setRole('follower', { rows: replica.adopt(all.entries, newest).changes })
+      const snapshot = await this.#read([LIVE_KEY_PREFIX, ROWS_KEY_PREFIX])
+      if (!snapshot.ok) return snapshot
+      const latestHead = parseHead(snapshot.entries.get(HEAD_KEY))
+      if (!replica.canAdopt(latestHead)) return OK
+      this.#setRole('follower', { rows: replica.adopt(snapshot.entries, latestHead).changes })
     }
     replica.advanceTo(head.count)
     this.#isSyncedWithLeader = true
     this.#leaderSeenMs = this.#nowMs()
-    return DONE
+    return OK
   }
 
   /**
@@ -196,8 +196,8 @@ export class Election {
    * a limited time.
    */
   #mayCampaign(): boolean {
-    const { observer, leaseMs } = this.#parts.settings
-    if (observer || roundOf(this.#parts.state()).stopping) return false
+    const { observer, leaseMs } = this.#deps.settings
+    if (observer || getRoundState(this.#deps.state()).stopping) return false
     return (
       findHealthierMember(this.roster.own(), this.roster.others()) === undefined ||
       this.#nowMs() - this.#leaderSeenMs > leaseMs / 3
@@ -205,33 +205,33 @@ export class Election {
   }
 
   async #campaign(lease: string): Promise<SharedStoreResult> {
-    const { settings, about, store } = this.#parts
-    const own: Leader = { name: settings.name, lease, url: about().url }
-    const done = await store.write({
+    const { settings, about, store } = this.#deps
+    const self: Leader = { name: settings.name, lease, url: about().url }
+    const result = await store.write({
       expect: { [LEADER_KEY]: undefined },
-      put: [[LEADER_KEY, JSON.stringify(own)]],
+      put: [[LEADER_KEY, JSON.stringify(self)]],
       lease,
     })
-    return done.ok && done.isWritten ? this.#takeOver(lease) : done
+    return result.ok && result.isWritten ? this.#takeOver(lease) : result
   }
 
   async #takeOver(lease: string): Promise<SharedStoreResult> {
-    const { settings, state } = this.#parts
-    const all = await this.#read([LIVE_KEY_PREFIX, ROWS_KEY_PREFIX])
-    if (!all.ok) {
+    const { settings, state } = this.#deps
+    const snapshot = await this.#read([LIVE_KEY_PREFIX, ROWS_KEY_PREFIX])
+    if (!snapshot.ok) {
       this.#retireLease()
-      return all
+      return snapshot
     }
-    const { entries } = all
+    const { entries } = snapshot
     this.leader = parseLeader(entries.get(LEADER_KEY))
-    if (this.leader?.lease !== lease || roundOf(state()).stopping) return DONE
-    const { rows, doubt, ...position } = this.replica.inherit(entries, this.#stateLossReason)
-    const term = new LeadershipTerm(this.#parts, {
+    if (this.leader?.lease !== lease || getRoundState(state()).stopping) return OK
+    const { rows, uncertaintyReason, ...position } = this.replica.inherit(entries, this.#stateLossReason)
+    const term = new LeadershipTerm(this.#deps, {
       ...position,
       entries,
       whole: rows !== undefined,
-      onLost: (sentence) => this.#handleLostLease(sentence),
-      onTrouble: () => this.#reportStateIfChanged(),
+      onLeadershipLost: (sentence) => this.#handleLostLease(sentence),
+      onWriteStatusChange: () => this.#reportStateIfChanged(),
     })
     if (rows === undefined) {
       for (const path of entries.keys()) if (isSharedKey(path)) term.put(path, undefined)
@@ -251,16 +251,16 @@ export class Election {
       from: parseHead(entries.get(HEAD_KEY))?.by,
       breadcrumbs: this.pendingPowerOns.release(),
     }
-    this.#setRole('leader', { rows, doubt, takeover })
+    this.#setRole('leader', { rows, uncertaintyReason, takeover })
     this.pendingPowerOns.adoptInheritedOperations()
     term.replicatePending()
-    return DONE
+    return OK
   }
 
   async #lead(term: LeadershipTerm, entries: EtcdEntries, hasJoined: boolean): Promise<SharedStoreResult> {
     if (entries.get(LEADER_KEY) !== term.key) {
       this.#handleLostLease('Its leader key is no longer in etcd.')
-      return DONE
+      return OK
     }
     this.replica.advanceTo(term.count)
     this.#detectRestoredEtcd(term)
@@ -269,7 +269,7 @@ export class Election {
     if (hasJoined) void term.permit()
     else term.replicatePending()
     await this.#stepDownIfUnhealthy(term)
-    return DONE
+    return OK
   }
 
   /**
@@ -277,11 +277,11 @@ export class Election {
    * another instance has seen more transactions than etcd contains.
    */
   #detectRestoredEtcd(term: LeadershipTerm): void {
-    const witness = this.roster.others().find(({ ahead = 0 }) => ahead > term.count)
-    if (witness === undefined) return
-    term.skipTo(witness.ahead ?? 0)
-    const doubt = `etcd was emptied or restored from a backup: ${witness.name} has seen changes that are now missing from it.`
-    if (metaOf(this.#parts.state()).forcedDryRun === undefined) this.#reportState({ doubt })
+    const aheadMember = this.roster.others().find(({ ahead = 0 }) => ahead > term.count)
+    if (aheadMember === undefined) return
+    term.advanceTransactionCount(aheadMember.ahead ?? 0)
+    const uncertaintyReason = `etcd was emptied or restored from a backup: ${aheadMember.name} has seen changes that are now missing from it.`
+    if (getMeta(this.#deps.state()).forcedDryRun === undefined) this.#reportState({ uncertaintyReason })
   }
 
   /**
@@ -289,14 +289,15 @@ export class Election {
    * instance develops the same problem.
    */
   async #stepDownIfUnhealthy(term: LeadershipTerm): Promise<void> {
-    const { intervalMs, deviceCheckMs } = this.#parts.state().policy
-    const own = this.roster.own()
-    const fitter = findHealthierMember(own, this.roster.others())
-    if (fitter === undefined) this.#lastHealthiestMs = this.#nowMs()
-    const patienceMs = 2 * Math.max(intervalMs, deviceCheckMs) + this.#parts.settings.leaseMs
-    if (fitter === undefined || this.#nowMs() - this.#lastHealthiestMs < patienceMs) return
-    const problem = own.problems.find((each) => !fitter.problems.includes(each))
-    if ((await term.permit()).ok) this.#stepDown(`It ${problem}, and ${fitter.name} does not have this problem.`)
+    const { intervalMs, deviceCheckMs } = this.#deps.state().policy
+    const self = this.roster.own()
+    const healthierMember = findHealthierMember(self, this.roster.others())
+    if (healthierMember === undefined) this.#lastHealthiestMs = this.#nowMs()
+    const gracePeriodMs = 2 * Math.max(intervalMs, deviceCheckMs) + this.#deps.settings.leaseMs
+    if (healthierMember === undefined || this.#nowMs() - this.#lastHealthiestMs < gracePeriodMs) return
+    const problem = self.problems.find((candidate) => !healthierMember.problems.includes(candidate))
+    if ((await term.permit()).ok)
+      this.#stepDown(`It ${problem}, and ${healthierMember.name} does not have this problem.`)
   }
 
   /**
@@ -304,15 +305,15 @@ export class Election {
    * frozen.
    */
   #handleLostLease(sentence: string): void {
-    const stoodStill = this.trouble === undefined
+    const wasStalled = this.trouble === undefined
     this.#stepDown(sentence)
-    if (stoodStill) this.#reportState({ stoodStill })
+    if (wasStalled) this.#reportState({ wasStalled })
   }
 
-  #stepDown(why: string): void {
+  #stepDown(reason: string): void {
     const { term } = this
     if (term === undefined) return
-    const sentence = `${this.#parts.settings.name} is no longer the leader. ${why}`
+    const sentence = `${this.#deps.settings.name} is no longer the leader. ${reason}`
     this.#etcdError = this.trouble
     this.term = undefined
     this.leader = undefined
@@ -322,7 +323,7 @@ export class Election {
     this.replica.advanceTo(term.count)
     this.#setRole('follower')
     this.pendingPowerOns.load()
-    this.#parts.feed({ kind: 'noted', code: 'pair-stepped-down', sentence })
+    this.#deps.dispatch({ kind: 'noted', code: 'pair-stepped-down', sentence })
   }
 
   #retireLease(): void {
@@ -330,33 +331,36 @@ export class Election {
     this.#lease = undefined
   }
 
-  #setRole(role: Role, more: Partial<PairInput> = {}): void {
-    const isNew = role !== this.role
+  #setRole(role: InstanceRole, extraFields: Partial<PairInput> = {}): void {
+    const hasChanged = role !== this.role
     this.role = role
-    this.#reportState(more)
-    if (isNew) this.#parts.onChange('role')
-    if (more.rows !== undefined) this.#parts.onChange('rows')
+    this.#reportState(extraFields)
+    if (hasChanged) this.#deps.onChange('role')
+    if (extraFields.rows !== undefined) this.#deps.onChange('rows')
   }
 
   /** Sends the election state to the core only if it has changed, because each decision iterates over all hosts. */
   #reportStateIfChanged(): void {
-    const fed = roundOf(this.#parts.state()).pair
-    if (fed?.refusal !== this.refusal() || !areObservationsEqual(fed?.vantages ?? {}, this.roster.vantages()))
+    const reportedStatus = getRoundState(this.#deps.state()).pair
+    if (
+      reportedStatus?.refusal !== this.refusal() ||
+      !areObservationsEqual(reportedStatus?.vantages ?? {}, this.roster.vantages())
+    )
       this.#reportState()
   }
 
-  #reportState(more: Partial<PairInput> = {}): void {
-    const { witnesses, aloneForMs, whenAlone } = this.#parts.settings
+  #reportState(extraFields: Partial<PairInput> = {}): void {
+    const { witnesses, aloneForMs, whenAlone } = this.#deps.settings
     const policy = { witnesses, aloneForMs, whenAlone }
     const pair = { role: this.role, policy, refusal: this.refusal(), vantages: this.roster.vantages() }
-    this.#parts.feed({ ...more, kind: 'pair', pair })
+    this.#deps.dispatch({ ...extraFields, kind: 'pair', pair })
   }
 
   #nowMs(): number {
-    return this.#parts.clock.now().monoMs
+    return this.#deps.clock.now().monoMs
   }
 }
 
-function areObservationsEqual(one: MultiInstanceStatus['vantages'], other: MultiInstanceStatus['vantages']): boolean {
-  return [...Object.keys(one), ...Object.keys(other)].every((name) => one[name] === other[name])
+function areObservationsEqual(a: MultiInstanceStatus['vantages'], b: MultiInstanceStatus['vantages']): boolean {
+  return [...Object.keys(a), ...Object.keys(b)].every((name) => a[name] === b[name])
 }

@@ -4,21 +4,21 @@ import { EMPTY_SNAPSHOT, initialState } from '../../core/state/initial.ts'
 import type { Input, State } from '../../core/state/types.ts'
 import { POLICY } from '../testing/fakes.ts'
 import { ManualClock } from '../testing/manual-clock.ts'
+import type { PairDeps } from './deps.ts'
 import { Election } from './election.ts'
-import { Pair } from './pair.ts'
-import type { PairParts } from './parts.ts'
+import { LeadershipCoordinator } from './pair.ts'
 
 test('an operation counts as possibly late until etcd confirms the term after the last of its OFFs', async () => {
   const clock = new ManualClock()
   const off = { op: 'off', operation: 'cycle' }
   const withOut = (commands: object) => ({ ...initialState(EMPTY_SNAPSHOT, POLICY, clock.now()), commands }) as State
   let state = withOut({ first: off, second: off })
-  const pair = new Pair({
+  const pair = new LeadershipCoordinator({
     clock,
     settings: { name: 'a' },
     state: () => state,
     position: { load: () => {} },
-  } as unknown as PairParts)
+  } as unknown as PairDeps)
   const asked = vi.spyOn(Election.prototype, 'refusal')
   onTestFinished(() => asked.mockRestore())
   pair.refusal()
@@ -29,7 +29,7 @@ test('an operation counts as possibly late until etcd confirms the term after th
     pair.decide(state, { kind: 'command-result', command, result: { ok: true } } as unknown as Input, clock.now())
     state = withOut(stillOut)
     await clock.settle()
-    return election.pendingPowerOns.mayBeLate.has('cycle')
+    return election.pendingPowerOns.offMayBeInFlight.has('cycle')
   }
   expect(await isLateAfter('first', { second: off })).toBe(true)
   expect(await isLateAfter('second', {})).toBe(false)
@@ -38,14 +38,14 @@ test('an operation counts as possibly late until etcd confirms the term after th
 test('a leader replicates its changes under the stored names', () => {
   const clock = new ManualClock()
   const state = initialState(EMPTY_SNAPSHOT, POLICY, clock.now())
-  const pair = new Pair({
+  const pair = new LeadershipCoordinator({
     clock,
     settings: { name: 'a' },
     state: () => state,
     position: { load: () => {} },
-  } as unknown as PairParts)
+  } as unknown as PairDeps)
   const put = vi.fn()
-  vi.spyOn(pair, 'term', 'get').mockReturnValue({ put } as unknown as Pair['term'])
+  vi.spyOn(pair, 'term', 'get').mockReturnValue({ put } as unknown as LeadershipCoordinator['term'])
   const changes = [{ collection: 'disarms', key: 'home/pve1', value: disarmRowFixture() }] as const
   const policy = { witnesses: 0, aloneForMs: 0, whenAlone: 'act' } as const
   const leading = pair.decide(

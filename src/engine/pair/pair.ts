@@ -1,14 +1,14 @@
 import type { ObservedAlertName } from '../../core/alert-catalog/table.ts'
 import type { DecisionStep } from '../../core/decide.ts'
+import { formatDurationText } from '../../core/format.ts'
 import { decideWithMultipleInstances } from '../../core/pair/decide.ts'
-import { localInstant } from '../../core/pair/pair-time.ts'
 import { isReplicatedChange, toEtcdEntry } from '../../core/pair/rows.ts'
-import { FLAPPING_TAKEOVERS, FLAPPING_WINDOW_MS, isFlapping } from '../../core/pair/takeover.ts'
-import { durationText } from '../../core/phrase.ts'
+import { toLocalInstant } from '../../core/pair/shared-clock.ts'
+import { FLAPPING_TAKEOVER_COUNT, FLAPPING_WINDOW_MS, isFlapping } from '../../core/pair/takeover.ts'
 import { failure } from '../../core/result.ts'
 import type { Command } from '../../core/state/features/power.ts'
 import type { Decision, Input, State } from '../../core/state/types.ts'
-import type { At } from '../../core/time.ts'
+import type { Instant } from '../../core/time.ts'
 import {
   type LeaderPermit,
   type Leadership,
@@ -16,29 +16,29 @@ import {
   type PairControl,
   type PairStatus,
 } from '../../ports/pair.ts'
+import { etcdPollIntervalMs, type PairDeps } from './deps.ts'
 import { Election } from './election.ts'
-import { etcdPollIntervalMs, type PairParts } from './parts.ts'
 import type { LeadershipTerm } from './term.ts'
 
 /** Exposes the leader election of one instance to the engine and the user interfaces. */
-export class Pair implements Leadership, PairControl {
-  readonly #parts: PairParts
+export class LeadershipCoordinator implements Leadership, PairControl {
+  readonly #deps: PairDeps
   readonly #election: Election
   readonly #closing = new AbortController()
   #running: Promise<unknown> = Promise.resolve()
 
-  constructor(parts: PairParts) {
-    this.#parts = parts
-    this.#election = new Election(parts)
+  constructor(deps: PairDeps) {
+    this.#deps = deps
+    this.#election = new Election(deps)
   }
 
   get term(): LeadershipTerm | undefined {
     return this.#election.term
   }
 
-  /** Starts the instance as a follower. If the local state is incomplete, `storeLost` gives the reason. */
-  start(storeLost: string | undefined): void {
-    this.#election.begin(storeLost)
+  /** Starts the instance as a follower. If the local state is incomplete, `stateLossReason` gives the reason. */
+  start(stateLossReason: string | undefined): void {
+    this.#election.begin(stateLossReason)
     // The loops run separately, so that an unresponsive etcd delays neither stepping down nor switching an outlet on.
     this.#running = Promise.all([
       this.#runEveryTick(() => this.#election.tick()),
@@ -47,7 +47,7 @@ export class Pair implements Leadership, PairControl {
   }
 
   async stop(signal: AbortSignal): Promise<void> {
-    const { clock, settings, store } = this.#parts
+    const { clock, settings, store } = this.#deps
     await this.term?.permit()
     while (this.#election.pendingPowerOns.expedite() && !signal.aborted)
       await clock.sleep(etcdPollIntervalMs(settings), signal)
@@ -57,23 +57,23 @@ export class Pair implements Leadership, PairControl {
     store.close()
   }
 
-  decide(state: State, input: Input, now: At, slice?: DecisionStep): Decision {
-    const decision = decideWithMultipleInstances(state, input, now, slice)
+  decide(state: State, input: Input, now: Instant, step?: DecisionStep): Decision {
+    const decision = decideWithMultipleInstances(state, input, now, step)
     const { term } = this
     if (term === undefined) return decision
     // Rows that were just adopted from etcd do not need to be written back.
-    const adopted =
+    const adoptedRows =
       input.kind === 'pair' ? new Set<unknown>(input.rows?.flatMap<unknown>(({ value }) => value ?? [])) : undefined
     for (const change of decision.changes) {
-      if (isReplicatedChange(change) && adopted?.has(change.value) !== true)
+      if (isReplicatedChange(change) && adoptedRows?.has(change.value) !== true)
         term.put(...toEtcdEntry(change.collection, change.key, change.value))
     }
     for (const effect of decision.effects) {
       if (effect.kind === 'command' && effect.command.op === 'off')
         this.#election.pendingPowerOns.recordPowerOffIssued(effect.command.operation)
     }
-    const ended = input.kind === 'command-result' ? state.commands[input.command] : undefined
-    if (ended?.op === 'off') void this.#confirmPowerOff(term, ended)
+    const completedCommand = input.kind === 'command-result' ? state.commands[input.command] : undefined
+    if (completedCommand?.op === 'off') void this.#confirmPowerOff(term, completedCommand)
     return decision
   }
 
@@ -98,15 +98,17 @@ export class Pair implements Leadership, PairControl {
     const sinceMs = term?.sinceMs ?? (head?.by === leader?.name ? head?.sinceMs : undefined)
     const { anchor } = replica
     const since =
-      sinceMs === undefined || anchor === undefined ? undefined : localInstant(sinceMs, anchor, this.#parts.clock.now())
+      sinceMs === undefined || anchor === undefined
+        ? undefined
+        : toLocalInstant(sinceMs, anchor, this.#deps.clock.now())
     return {
-      name: this.#parts.settings.name,
+      name: this.#deps.settings.name,
       role,
       leader: leader && { name: leader.name, url: leader.url, since },
       trouble,
       degradation: trouble === undefined ? roster.degradation() : undefined,
       mismatch: trouble === undefined ? roster.mismatch() : undefined,
-      uncopiedRows: term?.unreplicatedRowCount ?? 0,
+      unreplicatedRowCount: term?.unreplicatedRowCount ?? 0,
       transactionMs: term?.tookMs,
       instances: roster.instances(role, leader?.name, trouble === undefined),
     }
@@ -117,26 +119,26 @@ export class Pair implements Leadership, PairControl {
    * longer the leader.
    */
   async #permitPowerOn(): Promise<LeaderPermit> {
-    const { clock, settings } = this.#parts
+    const { clock, settings } = this.#deps
     const { term } = this
     if (this.#election.trouble === undefined) {
-      const answered = new AbortController()
-      await Promise.race([this.permit(), clock.sleep(settings.leaseMs / 3, answered.signal)])
-      answered.abort()
+      const timeoutAbort = new AbortController()
+      await Promise.race([this.permit(), clock.sleep(settings.leaseMs / 3, timeoutAbort.signal)])
+      timeoutAbort.abort()
     }
     return term !== undefined && term === this.term ? { ok: true } : NO_LONGER_LEADER
   }
 
   async #confirmPowerOff(term: LeadershipTerm, { operation }: Command): Promise<void> {
     const permit = await term.permit()
-    const isCutting = Object.values(this.#parts.state().commands).some(
-      (each) => each.operation === operation && each.op === 'off',
+    const isPowerOffPending = Object.values(this.#deps.state().commands).some(
+      (command) => command.operation === operation && command.op === 'off',
     )
-    if (permit.ok && !isCutting) this.#election.pendingPowerOns.mayBeLate.delete(operation)
+    if (permit.ok && !isPowerOffPending) this.#election.pendingPowerOns.offMayBeInFlight.delete(operation)
   }
 
   async #runEveryTick(work: () => void | Promise<void>): Promise<void> {
-    const { clock, settings } = this.#parts
+    const { clock, settings } = this.#deps
     const { signal } = this.#closing
     while (!signal.aborted) {
       await work()
@@ -145,36 +147,39 @@ export class Pair implements Leadership, PairControl {
   }
 
   #checkHealth(): void {
-    const { state, clock, settings } = this.#parts
+    const { state, clock, settings } = this.#deps
     const election = this.#election
     election.checkLeaderTimeout()
     election.pendingPowerOns.step()
     if (!election.hasContactedEtcd) return
     const { trouble, role, roster } = election
-    const leaderless =
+    const noLeaderMessage =
       role === 'detached'
         ? `${settings.name} cannot find a leader, so it will not switch off or shut down anything.`
         : undefined
-    const unavailable =
+    const unavailableMessage =
       trouble === undefined
-        ? leaderless
+        ? noLeaderMessage
         : `${settings.name} cannot use etcd, so it will not switch anything off. ${trouble}`
-    this.#setAlert('WatchdogEtcdUnavailable', settings.name, unavailable)
+    this.#setAlert('WatchdogEtcdUnavailable', settings.name, unavailableMessage)
     if (role !== 'leader' || trouble !== undefined) return
-    const flapping = `The leader has changed ${FLAPPING_TAKEOVERS} times within ${durationText(FLAPPING_WINDOW_MS)}.`
-    this.#setAlert('WatchdogPairFlapping', '', isFlapping(state(), clock.now()) ? flapping : undefined)
+    const flappingMessage = `The leader has changed ${FLAPPING_TAKEOVER_COUNT} times within ${formatDurationText(FLAPPING_WINDOW_MS)}.`
+    this.#setAlert('WatchdogPairFlapping', '', isFlapping(state(), clock.now()) ? flappingMessage : undefined)
     this.#setAlert('WatchdogPairDegraded', '', roster.degradation())
     this.#setAlert('WatchdogPairMismatch', '', roster.mismatch())
   }
 
   /** Raises an alert with `sentence` as its text, or resolves it if `sentence` is undefined. */
   #setAlert(name: ObservedAlertName, subject: string, sentence: string | undefined): void {
-    const { alerts, policy } = this.#parts.state()
+    const { alerts, policy } = this.#deps.state()
     const row = alerts[`${name}/${subject}`]
-    const holds = sentence !== undefined
-    const isReworded = holds && row?.state === 'pending' && row.raised?.sentence !== sentence
-    if (policy.disabledAlerts?.includes(name) === true || (holds === (row?.raised?.holds === true) && !isReworded))
+    const isFiring = sentence !== undefined
+    const hasNewMessage = isFiring && row?.state === 'pending' && row.raised?.sentence !== sentence
+    if (
+      policy.disabledAlerts?.includes(name) === true ||
+      (isFiring === (row?.raised?.holds === true) && !hasNewMessage)
+    )
       return
-    this.#parts.feed({ kind: 'observed', name, subject, holds, sentence: sentence ?? '' })
+    this.#deps.dispatch({ kind: 'observed', name, subject, holds: isFiring, sentence: sentence ?? '' })
   }
 }

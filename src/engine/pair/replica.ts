@@ -1,10 +1,15 @@
-import { decodeRow, sharedClockMsAt, type TimeAnchor, updateTimeAnchor } from '../../core/pair/pair-time.ts'
+import { formatCount } from '../../core/format.ts'
 import { type EtcdEntries, HEAD_KEY, type HeadRecord, parseHead } from '../../core/pair/records.ts'
 import { diffAgainstEtcdRows } from '../../core/pair/rows.ts'
-import { count } from '../../core/phrase.ts'
+import {
+  decodeRow,
+  type SharedClockMapping,
+  sharedClockMsAt,
+  updateClockMapping,
+} from '../../core/pair/shared-clock.ts'
 import type { Change } from '../../core/state/types.ts'
-import type { At } from '../../core/time.ts'
-import type { PairParts, ReplicationPosition } from './parts.ts'
+import type { Instant } from '../../core/time.ts'
+import type { PairDeps, ReplicationPosition } from './deps.ts'
 
 /**
  * After a restore from a backup, the transaction counter is increased by this amount, so that it exceeds the counter of
@@ -15,27 +20,30 @@ const RESTORE_COUNT_JUMP = 1_000_000
 /**
  * The starting state of a new leader. If `rows` is undefined, the leader keeps its own rows and writes them to etcd.
  */
-export type InheritedState = ReplicationPosition & { readonly rows?: readonly Change[]; readonly doubt?: string }
+export type InheritedState = ReplicationPosition & {
+  readonly rows?: readonly Change[]
+  readonly uncertaintyReason?: string
+}
 
 /** Tracks this instance's copy of the leader's rows: its replication position and its offset to the leader's clock. */
 export class Replica {
-  readonly #parts: PairParts
+  readonly #deps: PairDeps
   #transactionCount: number
-  #timeAnchor: TimeAnchor | undefined
+  #timeAnchor: SharedClockMapping | undefined
   #savedCount: number
   /** The rows that were last copied from etcd. Undefined if the local rows may differ from them. */
   #adoptedRows: { readonly entries: EtcdEntries; readonly rowsAt: number } | undefined
-  #lastRead: { readonly count: number; readonly askedAt: At } | undefined
+  #lastRead: { readonly count: number; readonly askedAt: Instant } | undefined
 
-  constructor(parts: PairParts) {
-    const position = parts.position.load()
-    this.#parts = parts
+  constructor(deps: PairDeps) {
+    const position = deps.position.load()
+    this.#deps = deps
     this.#transactionCount = position?.count ?? 0
     this.#savedCount = this.#transactionCount
     this.#timeAnchor = position?.anchor
   }
 
-  get anchor(): TimeAnchor | undefined {
+  get anchor(): SharedClockMapping | undefined {
     return this.#timeAnchor
   }
 
@@ -52,16 +60,17 @@ export class Replica {
   /**
    * Estimates the offset to the leader's clock from a timestamp in etcd, which this follower requested at `askedAt`.
    */
-  syncClock(head: HeadRecord | undefined, askedAt: At): void {
-    const now = this.#parts.clock.now()
-    const last = this.#lastRead
-    this.#lastRead = { count: head?.count ?? 0, askedAt }
+  syncClock(head: HeadRecord | undefined, requestedAt: Instant): void {
+    const now = this.#deps.clock.now()
+    const lastRead = this.#lastRead
+    this.#lastRead = { count: head?.count ?? 0, askedAt: requestedAt }
     if (!this.canAdopt(head)) return
-    const sinceMs = last === undefined || last.count === head.count ? undefined : now.monoMs - last.askedAt.monoMs
-    const { leaseMs } = this.#parts.settings
+    const sinceMs =
+      lastRead === undefined || lastRead.count === head.count ? undefined : now.monoMs - lastRead.askedAt.monoMs
+    const { leaseMs } = this.#deps.settings
     // Allow extra time, because the leader's write may have been in flight for a while before it became readable.
     const maxAgeMs = sinceMs === undefined || sinceMs > leaseMs ? undefined : sinceMs + leaseMs / 3
-    const anchor = updateTimeAnchor(this.#timeAnchor, head, now, maxAgeMs)
+    const anchor = updateClockMapping(this.#timeAnchor, head, now, maxAgeMs)
     if (anchor !== this.#timeAnchor) this.#adoptedRows = undefined
     this.#timeAnchor = anchor
   }
@@ -83,27 +92,27 @@ export class Replica {
     entries: EtcdEntries,
     head: HeadRecord,
   ): { readonly changes: readonly Change[]; readonly unreadable: readonly string[] } {
-    const { clock, state, troubleWith, sideRows } = this.#parts
+    const { clock, state, troubleWith, extraRows } = this.#deps
     const now = clock.now()
-    const anchor = updateTimeAnchor(this.#timeAnchor, head, now, undefined)
-    const before = anchor === this.#timeAnchor ? this.#adoptedRows?.entries : undefined
+    const anchor = updateClockMapping(this.#timeAnchor, head, now, undefined)
+    const previousEntries = anchor === this.#timeAnchor ? this.#adoptedRows?.entries : undefined
     const decode = (text: string) => decodeRow(text, anchor, now)
     this.#timeAnchor = anchor
     this.#adoptedRows = { entries, rowsAt: head.rowsAt }
-    sideRows.replace(
-      new Map([...entries].filter(([path]) => sideRows.owns(path)).map(([path, text]) => [path, decode(text)])),
+    extraRows.replace(
+      new Map([...entries].filter(([path]) => extraRows.ownsPath(path)).map(([path, text]) => [path, decode(text)])),
     )
-    return diffAgainstEtcdRows(state(), entries, before ?? new Map(), decode, troubleWith)
+    return diffAgainstEtcdRows(state(), entries, previousEntries ?? new Map(), decode, troubleWith)
   }
 
   /**
-   * Computes the starting state of a new leader. `storeLost` gives the reason why the local state is incomplete, which
+   * Computes the starting state of a new leader. `stateLossReason` gives the reason why the local state is incomplete, which
    * only matters if etcd has no usable copy.
    */
-  inherit(entries: EtcdEntries, storeLost: string | undefined): InheritedState {
-    const now = this.#parts.clock.now()
+  inherit(entries: EtcdEntries, stateLossReason: string | undefined): InheritedState {
+    const now = this.#deps.clock.now()
     const head = parseHead(entries.get(HEAD_KEY))
-    const foundCount = head?.count ?? 0
+    const etcdCount = head?.count ?? 0
     this.discard()
     const adopted = this.canAdopt(head) ? this.adopt(entries, head) : undefined
     this.discard()
@@ -115,12 +124,21 @@ export class Replica {
     this.#timeAnchor = anchor
     if (adopted !== undefined) {
       const { changes, unreadable } = adopted
-      const doubt = `The etcd entry ${unreadable[0]} is unreadable (${count(unreadable.length, 'unreadable entry', 'unreadable entries')} in total).`
-      return { anchor, count: foundCount, rows: changes, doubt: unreadable.length === 0 ? undefined : doubt }
+      const stateWarning = `The etcd entry ${unreadable[0]} is unreadable (${formatCount(unreadable.length, 'unreadable entry', 'unreadable entries')} in total).`
+      return {
+        anchor,
+        count: etcdCount,
+        rows: changes,
+        uncertaintyReason: unreadable.length === 0 ? undefined : stateWarning,
+      }
     }
-    if (this.#transactionCount === 0 && foundCount === 0) return { anchor, count: 0, doubt: storeLost }
-    const doubt = `etcd was emptied, restored from a backup or only partly written, so ${this.#parts.settings.name} has rebuilt it from its local copy. The most recent changes may be missing.`
-    return { anchor, count: Math.max(this.#transactionCount, foundCount) + RESTORE_COUNT_JUMP, doubt }
+    if (this.#transactionCount === 0 && etcdCount === 0) return { anchor, count: 0, uncertaintyReason: stateLossReason }
+    const stateWarning = `etcd was emptied, restored from a backup or only partly written, so ${this.#deps.settings.name} has rebuilt it from its local copy. The most recent changes may be missing.`
+    return {
+      anchor,
+      count: Math.max(this.#transactionCount, etcdCount) + RESTORE_COUNT_JUMP,
+      uncertaintyReason: stateWarning,
+    }
   }
 
   /** Records that the local rows include this transaction. */
@@ -128,8 +146,8 @@ export class Replica {
     this.#transactionCount = Math.max(this.#transactionCount, count)
     if (this.#transactionCount === this.#savedCount || this.#timeAnchor === undefined) return
     this.#savedCount = this.#transactionCount
-    const now = this.#parts.clock.now()
-    this.#parts.position.save({
+    const now = this.#deps.clock.now()
+    this.#deps.position.save({
       count: this.#transactionCount,
       anchor: { ...this.#timeAnchor, pairMs: sharedClockMsAt(this.#timeAnchor, now), at: now },
     })

@@ -1,9 +1,9 @@
 import {
+  buildSharedVerdicts,
   describeDegradedInstances,
   describeInstanceMismatch,
   differingConfigSections,
-  instanceProblemsOf,
-  sharedVerdictsOf,
+  listInstanceProblems,
 } from '../../core/pair/members.ts'
 import {
   type EtcdEntries,
@@ -14,43 +14,43 @@ import {
   parseReport,
   REPORTS_KEY_PREFIX,
 } from '../../core/pair/records.ts'
-import type { MultiInstanceStatus, Role, SharedVerdicts } from '../../core/state/features/pair.ts'
-import { roundOf } from '../../core/state/initial.ts'
-import { type At, elapsedMs } from '../../core/time.ts'
+import type { InstanceRole, MultiInstanceStatus, SharedVerdicts } from '../../core/state/features/pair.ts'
+import { getRoundState } from '../../core/state/initial.ts'
+import { elapsedMs, type Instant } from '../../core/time.ts'
 import type { InstanceStatus, SharedStoreResult } from '../../ports/pair.ts'
-import { etcdPollIntervalMs, type PairParts } from './parts.ts'
+import { etcdPollIntervalMs, type PairDeps } from './deps.ts'
 
 /** The number of remembered instances is limited, because containers may get a new name at each start. */
 const MAX_KNOWN_INSTANCES = 32
 
 type OtherInstance = {
   readonly member: Member
-  readonly firstAt: At
-  readonly heardAt: At
+  readonly firstSeenAt: Instant
+  readonly heardAt: Instant
   readonly report: string | undefined
-  readonly reportedAt: At
-  readonly sightings: SharedVerdicts
+  readonly reportedAt: Instant
+  readonly hostVerdicts: SharedVerdicts
 }
 
 /** Tracks the other instances and their observations, and publishes this instance's own records. */
-export class Roster {
+export class InstanceRoster {
   /** The highest transaction count that this instance has seen. It is only set if the count in etcd is lower. */
   countAheadOfEtcd: number | undefined
-  readonly #parts: PairParts
+  readonly #deps: PairDeps
   /** The running instances, keyed by lease. A restarted instance appears twice until its old lease expires. */
   #runningInstances = new Map<string, OtherInstance>()
   /** The newest record of each instance, keyed by name, including instances that have left. */
   readonly #knownInstances = new Map<string, OtherInstance>()
   #report:
-    | { readonly round: number; readonly graceFrom: At; readonly text: string; readonly hosts: SharedVerdicts }
+    | { readonly round: number; readonly graceFrom: Instant; readonly text: string; readonly hosts: SharedVerdicts }
     | undefined
 
-  constructor(parts: PairParts) {
-    this.#parts = parts
+  constructor(deps: PairDeps) {
+    this.#deps = deps
   }
 
   own(): Member {
-    const { settings, about, state } = this.#parts
+    const { settings, about, state } = this.#deps
     const { name, observer } = settings
     const { intervalMs } = state().policy
     return {
@@ -58,7 +58,7 @@ export class Roster {
       observer,
       ...about(),
       intervalMs,
-      problems: instanceProblemsOf(state()),
+      problems: listInstanceProblems(state()),
       ahead: this.countAheadOfEtcd,
     }
   }
@@ -70,23 +70,31 @@ export class Roster {
 
   /** Updates the roster from etcd. Returns true if an instance has joined. */
   take(entries: EtcdEntries, ownLease: string | undefined): boolean {
-    const now = this.#parts.clock.now()
+    const now = this.#deps.clock.now()
     const before = this.#runningInstances
     this.#runningInstances = new Map()
     for (const [path, text] of entries) {
       const lease = path.slice(MEMBERS_KEY_PREFIX.length)
       const member = path.startsWith(MEMBERS_KEY_PREFIX) && lease !== ownLease ? parseMember(text) : undefined
       if (member === undefined) continue
-      const was = before.get(lease)
+      const previous = before.get(lease)
       const report = entries.get(`${REPORTS_KEY_PREFIX}${lease}`)
-      const seen =
-        was !== undefined && was.report === report ? was : { reportedAt: now, sightings: parseReport(report) }
-      this.#runningInstances.set(lease, { ...seen, member, report, firstAt: was?.firstAt ?? now, heardAt: now })
+      const reportState =
+        previous !== undefined && previous.report === report
+          ? previous
+          : { reportedAt: now, hostVerdicts: parseReport(report) }
+      this.#runningInstances.set(lease, {
+        ...reportState,
+        member,
+        report,
+        firstSeenAt: previous?.firstSeenAt ?? now,
+        heardAt: now,
+      })
     }
     for (const other of [...this.#runningInstances.values()].sort(
       (a, b) => a.reportedAt.monoMs - b.reportedAt.monoMs,
     )) {
-      if (other.member.name !== this.#parts.settings.name) this.#knownInstances.set(other.member.name, other)
+      if (other.member.name !== this.#deps.settings.name) this.#knownInstances.set(other.member.name, other)
     }
     for (const [name, { heardAt }] of this.#knownInstances)
       if (this.#knownInstances.size > MAX_KNOWN_INSTANCES && heardAt !== now) this.#knownInstances.delete(name)
@@ -102,7 +110,7 @@ export class Roster {
       [`${REPORTS_KEY_PREFIX}${lease}`, this.#ownReport().text],
     ] as const
     const put = records.filter(([path, text]) => entries.get(path) !== text)
-    return put.length === 0 ? { ok: true } : this.#parts.store.write({ expect: {}, put, lease })
+    return put.length === 0 ? { ok: true } : this.#deps.store.write({ expect: {}, put, lease })
   }
 
   /**
@@ -110,65 +118,70 @@ export class Roster {
    * that sent it, measured on the local clock.
    */
   vantages(): MultiInstanceStatus['vantages'] {
-    const { clock, settings } = this.#parts
-    const fresh = [...this.#knownInstances].filter(
+    const { clock, settings } = this.#deps
+    const freshInstances = [...this.#knownInstances].filter(
       ([, { member, reportedAt }]) =>
         elapsedMs(reportedAt, clock.now()) <= 2 * (member.intervalMs + etcdPollIntervalMs(settings)),
     )
-    return Object.fromEntries(fresh.map(([name, { sightings }]) => [name, sightings]))
+    return Object.fromEntries(freshInstances.map(([name, { hostVerdicts: verdicts }]) => [name, verdicts]))
   }
 
   degradation(): string | undefined {
     const others = this.others()
-    const gone = [...this.#knownInstances.keys()].filter((name) => !others.some((other) => other.name === name))
-    return describeDegradedInstances(this.own(), others, gone, this.#parts.settings.witnesses)
+    const missingNames = [...this.#knownInstances.keys()].filter((name) => !others.some((other) => other.name === name))
+    return describeDegradedInstances(this.own(), others, missingNames, this.#deps.settings.witnesses)
   }
 
   mismatch(): string | undefined {
-    const { clock, settings } = this.#parts
-    const present = [...this.#runningInstances.values()]
-    const isSettled = present.every(({ firstAt }) => elapsedMs(firstAt, clock.now()) > 2 * settings.leaseMs)
-    return describeInstanceMismatch(this.own(), isSettled ? present.map(({ member }) => member) : this.others())
+    const { clock, settings } = this.#deps
+    const runningInstances = [...this.#runningInstances.values()]
+    const isSettled = runningInstances.every(
+      ({ firstSeenAt }) => elapsedMs(firstSeenAt, clock.now()) > 2 * settings.leaseMs,
+    )
+    return describeInstanceMismatch(
+      this.own(),
+      isSettled ? runningInstances.map(({ member }) => member) : this.others(),
+    )
   }
 
   /**
    * Returns the status of all instances. `isCurrent` means that etcd is readable, so the data about the others is up to
    * date.
    */
-  instances(role: Role, leader: string | undefined, isCurrent: boolean): InstanceStatus[] {
-    const own = this.own()
-    const vantages = this.vantages()
-    const present = this.others()
-    const roleOf = (member: Member): InstanceStatus['role'] => {
-      if (member === own) return own.observer ? 'observer' : role
+  instances(role: InstanceRole, leader: string | undefined, isCurrent: boolean): InstanceStatus[] {
+    const self = this.own()
+    const verdictsByInstance = this.vantages()
+    const runningInstances = this.others()
+    const getRole = (member: Member): InstanceStatus['role'] => {
+      if (member === self) return self.observer ? 'observer' : role
       if (!isCurrent) return 'unknown'
-      if (!present.includes(member)) return 'not-responding'
+      if (!runningInstances.includes(member)) return 'not-responding'
       if (member.observer) return 'observer'
       return member.name === leader ? 'leader' : 'follower'
     }
-    return [{ member: own, heardAt: this.#parts.clock.now() }, ...this.#knownInstances.values()]
+    return [{ member: self, heardAt: this.#deps.clock.now() }, ...this.#knownInstances.values()]
       .map(({ member, heardAt }) => {
         const { name, version, url, problems } = member
-        const sightings = member === own ? this.#ownReport().hosts : (vantages[name] ?? {})
+        const verdicts = member === self ? this.#ownReport().hosts : (verdictsByInstance[name] ?? {})
         return {
           name,
           version,
           url,
           problems,
-          role: roleOf(member),
-          differences: differingConfigSections(own, member),
+          role: getRole(member),
+          differences: differingConfigSections(self, member),
           heardAt,
-          sightings,
+          hostVerdicts: verdicts,
         }
       })
       .sort((a, b) => (a.name < b.name ? -1 : 1))
   }
 
   #ownReport() {
-    const { state, clock, measure } = this.#parts
-    const { round, graceFrom } = roundOf(state())
+    const { state, clock, measureReachability } = this.#deps
+    const { round, graceFrom } = getRoundState(state())
     if (this.#report?.round !== round || this.#report.graceFrom !== graceFrom) {
-      const report: ProbeReportRecord = { round, hosts: sharedVerdictsOf(state(), clock.now(), measure) }
+      const report: ProbeReportRecord = { round, hosts: buildSharedVerdicts(state(), clock.now(), measureReachability) }
       this.#report = { ...report, graceFrom, text: JSON.stringify(report) }
     }
     return this.#report

@@ -3,7 +3,7 @@ import { HEAD_KEY, LEADER_KEY } from '../../core/pair/records.ts'
 import { MAX_BATCH_ROWS } from '../../core/pair/rows.ts'
 import type { SharedStore, SharedStoreWrite } from '../../ports/pair.ts'
 import { ManualClock } from '../testing/manual-clock.ts'
-import type { PairParts } from './parts.ts'
+import type { PairDeps } from './deps.ts'
 import { LeadershipTerm } from './term.ts'
 
 /** Returns a term whose transactions wait until the test completes them. */
@@ -15,21 +15,26 @@ function openTerm() {
     writes.push(asked)
     return new Promise((resolve) => waiting.push(resolve))
   }
-  const parts = { clock, store: { write }, settings: { name: 'a' }, sideRows: { owns: () => false, read: () => {} } }
-  const onLost = vi.fn()
-  const term = new LeadershipTerm(parts as unknown as PairParts, {
+  const parts = {
+    clock,
+    store: { write },
+    settings: { name: 'a' },
+    extraRows: { ownsPath: () => false, read: () => {} },
+  }
+  const onLeadershipLost = vi.fn()
+  const term = new LeadershipTerm(parts as unknown as PairDeps, {
     entries: new Map([[LEADER_KEY, 'a']]),
     anchor: { pairMs: 0, at: clock.now(), isGuess: false },
     count: 0,
     whole: true,
-    onLost,
-    onTrouble: () => {},
+    onLeadershipLost,
+    onWriteStatusChange: () => {},
   })
   const answer = (found?: Map<string, string>) => {
     waiting.shift()?.({ ok: true, isWritten: found === undefined, found: found ?? new Map() })
     return clock.settle()
   }
-  return { term, writes, answer, onLost }
+  return { term, writes, answer, onLeadershipLost }
 }
 
 test('a permit waits until the last batch of rows is in etcd', async () => {
@@ -54,11 +59,11 @@ test('a row that changes while it is being copied is copied again', async () => 
 })
 
 test('a term ends once a successor has written, and sends no more requests to etcd', async () => {
-  const { term, writes, answer, onLost } = openTerm()
+  const { term, writes, answer, onLeadershipLost } = openTerm()
   const permit = term.permit()
   const head = new Map(writes[0]?.put).get(HEAD_KEY) ?? ''
   await answer(new Map(Object.entries({ [LEADER_KEY]: 'b', [HEAD_KEY]: head })))
-  expect(onLost).toHaveBeenCalledWith('Its etcd lease has expired.')
+  expect(onLeadershipLost).toHaveBeenCalledWith('Its etcd lease has expired.')
   const again = term.permit()
   expect(writes).toHaveLength(1)
   expect([(await permit).ok, (await again).ok]).toEqual([false, false])

@@ -1,4 +1,3 @@
-import { encodeRow, sharedClockMsAt, type TimeAnchor } from '../../core/pair/pair-time.ts'
 import {
   ETCD_FORMAT_VERSION,
   type EtcdEntries,
@@ -8,21 +7,22 @@ import {
   parseHead,
 } from '../../core/pair/records.ts'
 import { nextBatch } from '../../core/pair/rows.ts'
+import { encodeRow, type SharedClockMapping, sharedClockMsAt } from '../../core/pair/shared-clock.ts'
 import { failure } from '../../core/result.ts'
 import type { LeaderPermit } from '../../ports/pair.ts'
-import type { PairParts } from './parts.ts'
+import type { PairDeps } from './deps.ts'
 
-export type TermStart = {
+export type LeadershipTermOptions = {
   /** The contents of etcd right after the election was won. */
   readonly entries: EtcdEntries
-  readonly anchor: TimeAnchor
+  readonly anchor: SharedClockMapping
   /** The transaction count from which the term continues. */
   readonly count: number
   /** False if etcd must be filled from this instance's rows. */
   readonly whole: boolean
-  readonly onLost: (sentence: string) => void
+  readonly onLeadershipLost: (sentence: string) => void
   /** Called when writes to etcd start to fail, fail for a different reason, or succeed again. */
-  readonly onTrouble: () => void
+  readonly onWriteStatusChange: () => void
 }
 
 /**
@@ -31,7 +31,7 @@ export type TermStart = {
  * be applied after a later one.
  */
 export class LeadershipTerm {
-  readonly anchor: TimeAnchor
+  readonly anchor: SharedClockMapping
   /** The value of the leader key. */
   readonly key: string | undefined
   /** The sequence number of the last transaction that etcd confirmed. */
@@ -40,8 +40,8 @@ export class LeadershipTerm {
   trouble: string | undefined
   tookMs: number | undefined
   readonly sinceMs: number
-  readonly #parts: PairParts
-  readonly #start: Omit<TermStart, 'entries'>
+  readonly #deps: PairDeps
+  readonly #options: Omit<LeadershipTermOptions, 'entries'>
   readonly #queuedRows = new Map<string, string | undefined>()
   /** The silences as they were last queued for replication. */
   #lastQueuedExtraRows: Map<string, string>
@@ -54,19 +54,19 @@ export class LeadershipTerm {
   #isReplicating = false
   #endFailure: LeaderPermit | undefined
 
-  constructor(parts: PairParts, { entries, ...start }: TermStart) {
-    this.#parts = parts
-    this.#start = start
-    this.anchor = start.anchor
+  constructor(deps: PairDeps, { entries, ...options }: LeadershipTermOptions) {
+    this.#deps = deps
+    this.#options = options
+    this.anchor = options.anchor
     this.key = entries.get(LEADER_KEY)
     this.#head = entries.get(HEAD_KEY)
-    this.count = start.count
-    this.#lastAttemptedCount = start.count
-    this.#lastRowChangeCount = start.count
-    this.#isFullyReplicated = start.whole
-    this.sinceMs = sharedClockMsAt(start.anchor, parts.clock.now())
+    this.count = options.count
+    this.#lastAttemptedCount = options.count
+    this.#lastRowChangeCount = options.count
+    this.#isFullyReplicated = options.whole
+    this.sinceMs = sharedClockMsAt(options.anchor, deps.clock.now())
     this.#lastQueuedExtraRows = new Map(
-      [...entries.keys()].filter((path) => parts.sideRows.owns(path)).map((path) => [path, '']),
+      [...entries.keys()].filter((path) => deps.extraRows.ownsPath(path)).map((path) => [path, '']),
     )
   }
 
@@ -76,14 +76,14 @@ export class LeadershipTerm {
 
   /** Queues a row for replication. An undefined row is deleted. */
   put(path: string, row: unknown): void {
-    this.#queuedRows.set(path, row === undefined ? undefined : encodeRow(row, this.anchor, this.#parts.clock.now()))
+    this.#queuedRows.set(path, row === undefined ? undefined : encodeRow(row, this.anchor, this.#deps.clock.now()))
   }
 
   /**
    * Advances the transaction count beyond the count that another instance has seen, so that the other instance accepts
    * this leader's state again.
    */
-  skipTo(count: number): void {
+  advanceTransactionCount(count: number): void {
     this.#lastAttemptedCount = Math.max(this.#lastAttemptedCount, count)
   }
 
@@ -93,7 +93,7 @@ export class LeadershipTerm {
    */
   replicatePending(): void {
     this.#queueExtraRows()
-    const isDue = this.#parts.clock.now().monoMs - this.#lastWriteMs >= this.#parts.settings.leaseMs
+    const isDue = this.#deps.clock.now().monoMs - this.#lastWriteMs >= this.#deps.settings.leaseMs
     if (!this.#isReplicating && (isDue || this.unreplicatedRowCount > 0 || this.trouble !== undefined))
       void this.permit()
   }
@@ -117,13 +117,13 @@ export class LeadershipTerm {
   }
 
   #queueExtraRows(): void {
-    const rows = this.#parts.sideRows.read()
+    const rows = this.#deps.extraRows.read()
     if (rows === undefined) return
-    const texts = new Map([...rows].map(([path, row]) => [path, JSON.stringify(row)]))
-    for (const path of new Set([...this.#lastQueuedExtraRows.keys(), ...texts.keys()])) {
-      if (this.#lastQueuedExtraRows.get(path) !== texts.get(path)) this.put(path, rows.get(path))
+    const serializedRows = new Map([...rows].map(([path, row]) => [path, JSON.stringify(row)]))
+    for (const path of new Set([...this.#lastQueuedExtraRows.keys(), ...serializedRows.keys()])) {
+      if (this.#lastQueuedExtraRows.get(path) !== serializedRows.get(path)) this.put(path, rows.get(path))
     }
-    this.#lastQueuedExtraRows = texts
+    this.#lastQueuedExtraRows = serializedRows
   }
 
   async #replicate(): Promise<void> {
@@ -133,71 +133,71 @@ export class LeadershipTerm {
   }
 
   async #transact(): Promise<void> {
-    const { store, clock } = this.#parts
+    const { store, clock } = this.#deps
     const batch = nextBatch(this.#queuedRows)
-    const isAll = batch.length === this.#queuedRows.size
-    const served = isAll ? this.#permitWaiters.length : 0
-    const head = this.#nextHead(batch.length > 0, isAll)
+    const isLastBatch = batch.length === this.#queuedRows.size
+    const waiterCount = isLastBatch ? this.#permitWaiters.length : 0
+    const head = this.#nextHead(batch.length > 0, isLastBatch)
     const text = JSON.stringify(head)
-    const begunMs = clock.now().monoMs
-    const done = await store.write({
+    const startedMs = clock.now().monoMs
+    const result = await store.write({
       expect: { [LEADER_KEY]: this.key, [HEAD_KEY]: this.#head },
       put: [...batch, [HEAD_KEY, text]],
     })
     if (this.#endFailure !== undefined) return
-    if (!done.ok) {
+    if (!result.ok) {
       this.#resolveWaiters(
         this.#permitWaiters.length,
-        failure('not-leader', `etcd has not confirmed that this instance is the leader. ${done.sentence}`),
+        failure('not-leader', `etcd has not confirmed that this instance is the leader. ${result.sentence}`),
       )
-      return this.#setError(done.sentence)
+      return this.#setError(result.sentence)
     }
-    if (!done.isWritten) return this.#handleConflict(done.found)
+    if (!result.isWritten) return this.#handleConflict(result.found)
     this.#head = text
     this.count = head.count
     this.#isFullyReplicated = head.whole
-    this.#lastWriteMs = begunMs
-    this.tookMs = clock.now().monoMs - begunMs
+    this.#lastWriteMs = startedMs
+    this.tookMs = clock.now().monoMs - startedMs
     for (const [path, row] of batch) if (this.#queuedRows.get(path) === row) this.#queuedRows.delete(path)
-    this.#resolveWaiters(served, { ok: true })
+    this.#resolveWaiters(waiterCount, { ok: true })
     this.#setError(undefined)
   }
 
-  #nextHead(hasRows: boolean, isAll: boolean): HeadRecord {
-    const now = this.#parts.clock.now()
+  #nextHead(hasRows: boolean, isLastBatch: boolean): HeadRecord {
+    const now = this.#deps.clock.now()
     this.#lastAttemptedCount += 1
     if (hasRows) this.#lastRowChangeCount = this.#lastAttemptedCount
     return {
       format: ETCD_FORMAT_VERSION,
       count: this.#lastAttemptedCount,
       rowsAt: this.#lastRowChangeCount,
-      whole: this.#isFullyReplicated || isAll,
-      by: this.#parts.settings.name,
+      whole: this.#isFullyReplicated || isLastBatch,
+      by: this.#deps.settings.name,
       sinceMs: this.sinceMs,
       pairMs: sharedClockMsAt(this.anchor, now),
       wallMs: now.wallMs,
     }
   }
 
-  #handleConflict(found: EtcdEntries): void {
-    const count = parseHead(found.get(HEAD_KEY))?.count ?? 0
-    if (found.get(LEADER_KEY) !== this.key) return this.#loseLeadership('Its etcd lease has expired.')
+  #handleConflict(entries: EtcdEntries): void {
+    const count = parseHead(entries.get(HEAD_KEY))?.count ?? 0
+    if (entries.get(LEADER_KEY) !== this.key) return this.#loseLeadership('Its etcd lease has expired.')
     if (count <= this.count) return this.#loseLeadership('etcd has lost changes that it had confirmed.')
     // An earlier transaction was applied although its response was lost. Its rows are still queued and will be written
     // again.
-    this.#head = found.get(HEAD_KEY)
+    this.#head = entries.get(HEAD_KEY)
     this.count = count
   }
 
   #loseLeadership(sentence: string): void {
-    this.#start.onLost(sentence)
+    this.#options.onLeadershipLost(sentence)
     this.end(sentence)
   }
 
-  #setError(trouble: string | undefined): void {
-    if (trouble === this.trouble) return
-    this.trouble = trouble
-    this.#start.onTrouble()
+  #setError(error: string | undefined): void {
+    if (error === this.trouble) return
+    this.trouble = error
+    this.#options.onWriteStatusChange()
   }
 
   #resolveWaiters(count: number, permit: LeaderPermit): void {

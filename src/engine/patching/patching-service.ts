@@ -1,30 +1,30 @@
-import { holdsOn } from '../../core/actions/holds.ts'
+import { listActiveHolds } from '../../core/actions/holds.ts'
 import { buildClusterModel } from '../../core/cluster/model.ts'
 import type { GuestModel } from '../../core/cluster/model-types.ts'
-import { hasTag, inventoryOf, runsWatchdog } from '../../core/patching/inventory.ts'
+import { formatCount, guestTitle } from '../../core/format.ts'
+import { buildInventory, hasTag, runsWatchdog } from '../../core/patching/inventory.ts'
 import {
+  findUsableBackup,
   patchingSnapshotNames,
   restoreCommand,
   rollbackCommand,
   SNAPSHOT_DESCRIPTION,
   snapshotName,
-  usableBackup,
 } from '../../core/patching/restore-point.ts'
 import type { PatchReport } from '../../core/patching/run.ts'
-import { count, guestTitle } from '../../core/phrase.ts'
 import type { Failure, Result } from '../../core/result.ts'
 import type { ActionResult } from '../../core/state/features/cluster-actions.ts'
 import type { State } from '../../core/state/types.ts'
 import type { Actions, SnapshotActionRequest } from '../../ports/actions.ts'
 import type { ClusterWatch, RestorePoints } from '../../ports/cluster.ts'
-import type { GuestRequest, PatchGuestResult, Patching } from '../../ports/patching.ts'
-import { RunLog, type RunLogParts } from './run-log.ts'
+import type { PatchGuestRequest, PatchGuestResult, Patching } from '../../ports/patching.ts'
+import { PatchRunLog, type PatchRunLogDeps } from './run-log.ts'
 
-export type PatchingParts = RunLogParts & {
+export type PatchingDeps = PatchRunLogDeps & {
   readonly state: () => State
   readonly actions: Pick<Actions, 'perform'>
   readonly watches: () => readonly ClusterWatch[]
-  readonly hostOf: (cluster: string, node: string) => string | undefined
+  readonly findHostName: (cluster: string, node: string) => string | undefined
   readonly ownAddresses: () => readonly string[]
 }
 
@@ -43,37 +43,37 @@ const refuse = (sentence: string): Failure => ({ ok: false, sentence })
  * watchdog's safety checks.
  */
 export class PatchingService implements Patching {
-  readonly log: RunLog
-  readonly #parts: PatchingParts
+  readonly log: PatchRunLog
+  readonly #deps: PatchingDeps
   readonly #closed = new AbortController()
 
-  constructor(parts: PatchingParts) {
-    this.#parts = parts
-    this.log = new RunLog(parts)
+  constructor(deps: PatchingDeps) {
+    this.#deps = deps
+    this.log = new PatchRunLog(deps)
   }
 
   /** Returns the inventory from a fresh poll, because a guest may just have been tagged or started after a rollback. */
   async inventory(): ReturnType<Patching['inventory']> {
-    await Promise.all(this.#parts.watches().map((watch) => watch.refresh(['resources'])))
-    const models = this.#parts.watches().map((watch) => this.#modelOf(watch))
+    await Promise.all(this.#deps.watches().map((watch) => watch.refresh(['resources'])))
+    const models = this.#deps.watches().map((watch) => this.#buildModel(watch))
     if (models.length === 0) return refuse('No Proxmox cluster is configured: add `proxmox:` to the configuration.')
-    const blind = models.find(({ trusted, sections }) => !trusted || sections.resources?.fresh !== true)
-    if (blind !== undefined) return noClusterDataFailure(blind.cluster)
-    return { ok: true, hosts: inventoryOf(models, this.#parts.ownAddresses()) }
+    const staleModel = models.find(({ trusted, sections }) => !trusted || sections.resources?.fresh !== true)
+    if (staleModel !== undefined) return noClusterDataFailure(staleModel.cluster)
+    return { ok: true, hosts: buildInventory(models, this.#deps.ownAddresses()) }
   }
 
   report(report: PatchReport) {
     return this.log.report(report)
   }
 
-  async act(request: GuestRequest): Promise<PatchGuestResult> {
-    const found = await this.#find(request)
+  async act(request: PatchGuestRequest): Promise<PatchGuestResult> {
+    const found = await this.#findGuest(request)
     if (!found.ok) return found
     if (request.action === 'release' && found.own.length === 0)
       return { ok: true, sentence: 'There are no snapshots to remove.' }
-    const { state, hostOf, clock } = this.#parts
+    const { state, findHostName, clock } = this.#deps
     const { name, node, lock } = found.guest
-    const [hold] = holdsOn(state(), 'patching', { node, host: hostOf(found.cluster, node) }, clock.now())
+    const [hold] = listActiveHolds(state(), 'patching', { node, host: findHostName(found.cluster, node) }, clock.now())
     if (hold !== undefined) return refuse(hold.sentence)
     if (lock !== undefined) return refuse(`${name} is locked (${lock}): wait for the running task to finish.`)
     switch (request.action) {
@@ -82,7 +82,7 @@ export class PatchingService implements Patching {
       case 'roll-back':
         return this.#rollBack(found, request.snapshot)
       case 'release':
-        return this.#remove(found, found.own)
+        return this.#removeSnapshots(found, found.own)
     }
   }
 
@@ -91,19 +91,19 @@ export class PatchingService implements Patching {
     this.log.close()
   }
 
-  #modelOf(watch: ClusterWatch) {
-    return buildClusterModel(watch.views(), this.#parts.clock.now(), watch.pollMs)
+  #buildModel(watch: ClusterWatch) {
+    return buildClusterModel(watch.views(), this.#deps.clock.now(), watch.pollMs)
   }
 
   /** Finds a guest with a fresh poll, because it may have been migrated or locked since the inventory was read. */
-  async #find({ cluster, vmid }: GuestRequest): Promise<Result<FoundGuest>> {
+  async #findGuest({ cluster, vmid }: PatchGuestRequest): Promise<Result<FoundGuest>> {
     const matches = []
-    for (const watch of this.#parts.watches()) {
+    for (const watch of this.#deps.watches()) {
       if (cluster !== undefined && watch.cluster !== cluster) continue
       await watch.refresh(['resources'])
-      const model = this.#modelOf(watch)
+      const model = this.#buildModel(watch)
       if (!model.trusted) return noClusterDataFailure(watch.cluster)
-      const guest = model.guests.find((each) => each.vmid === vmid)
+      const guest = model.guests.find((candidate) => candidate.vmid === vmid)
       const points = guest && watch.restorePoints?.(guest, this.#closed.signal)
       if (guest !== undefined && points !== undefined) matches.push({ cluster: watch.cluster, guest, points })
     }
@@ -120,41 +120,41 @@ export class PatchingService implements Patching {
 
   async #ensureRestorePoint(found: FoundGuest, maxBackupAgeMs: number): Promise<PatchGuestResult> {
     const { guest, points, own } = found
-    const { clock, ownAddresses } = this.#parts
+    const { clock, ownAddresses } = this.#deps
     if (guest.running !== true)
       return refuse(`${guest.name} is not running. If its address responds, another machine is using it.`)
     const isSelf = runsWatchdog(guest, ownAddresses())
     const snapshot = snapshotName(new Date(clock.now().wallMs).toISOString())
-    const taken = await this.#runSnapshotAction(found, {
+    const snapshotResult = await this.#runSnapshotAction(found, {
       do: 'take-snapshot',
       snapshot,
       description: SNAPSHOT_DESCRIPTION,
     })
-    if (taken.outcome === 'done') {
+    if (snapshotResult.outcome === 'done') {
       // Remove extra snapshots, so that repeated failed patch runs do not accumulate them. The oldest snapshot is kept,
       // because it predates the first failed run.
-      await this.#remove(found, own.slice(1))
-      const older = own.length === 0 ? '' : ` Snapshot ${own[0]} is from before the first failed run.`
+      await this.#removeSnapshots(found, own.slice(1))
+      const oldestSnapshotNote = own.length === 0 ? '' : ` Snapshot ${own[0]} is from before the first failed run.`
       return {
         ok: true,
         sentence: `Snapshot ${snapshot} was taken.`,
         snapshot,
-        wayBack: `To roll back, run \`${rollbackCommand(guest, snapshot)}\` on ${guest.node}.${older}`,
+        wayBack: `To roll back, run \`${rollbackCommand(guest, snapshot)}\` on ${guest.node}.${oldestSnapshotNote}`,
         rollsBack: hasTag(guest, 'auto-rollback') && !isSelf,
         runsWatchdog: isSelf,
       }
     }
     // Fall back to a backup only if the guest does not support snapshots. Any other snapshot failure may mean that the
     // storage is full or failing.
-    const isImpossible =
-      taken.code === 'task-failed'
-        ? taken.sentence.includes('snapshot feature is not available')
-        : taken.code === 'forbidden'
-    const noSnapshot = `Could not take a snapshot of ${guest.name}: ${taken.sentence}`
-    if (!isImpossible) return refuse(noSnapshot)
+    const isUnsupported =
+      snapshotResult.code === 'task-failed'
+        ? snapshotResult.sentence.includes('snapshot feature is not available')
+        : snapshotResult.code === 'forbidden'
+    const failureMessage = `Could not take a snapshot of ${guest.name}: ${snapshotResult.sentence}`
+    if (!isUnsupported) return refuse(failureMessage)
     const backups = await points.backups()
-    const backup = backups.ok ? usableBackup(backups.value, maxBackupAgeMs, clock.now()) : backups
-    if (!backup.ok) return refuse(`${noSnapshot} ${backup.sentence}`)
+    const backup = backups.ok ? findUsableBackup(backups.value, maxBackupAgeMs, clock.now()) : backups
+    if (!backup.ok) return refuse(`${failureMessage} ${backup.sentence}`)
     return {
       ok: true,
       sentence: `Backup ${backup.volume} is fresh and verified.`,
@@ -168,20 +168,20 @@ export class PatchingService implements Patching {
     const { guest, own } = found
     const { name } = guest
     if (!hasTag(guest, 'auto-rollback')) return refuse(`${name} does not have the auto-rollback tag.`)
-    if (runsWatchdog(guest, this.#parts.ownAddresses())) return refuse(`${name} runs the watchdog itself.`)
+    if (runsWatchdog(guest, this.#deps.ownAddresses())) return refuse(`${name} runs the watchdog itself.`)
     if (own.at(-1) !== snapshot) return refuse(`${snapshot} is not the last snapshot taken before patching ${name}.`)
     const sentence = `${guestTitle(name, guest.id)} is being rolled back to snapshot ${snapshot}, because patching it failed.`
-    this.#parts.feed({ kind: 'noted', code: 'patching-rollback', sentence })
+    this.#deps.dispatch({ kind: 'noted', code: 'patching-rollback', sentence })
     const result = await this.#runSnapshotAction(found, { do: 'roll-back', snapshot })
     return result.outcome === 'done' ? { ok: true, sentence: `${name} was rolled back.` } : refuse(result.sentence)
   }
 
-  async #remove(found: FoundGuest, snapshots: readonly string[]): Promise<PatchGuestResult> {
+  async #removeSnapshots(found: FoundGuest, snapshots: readonly string[]): Promise<PatchGuestResult> {
     for (const snapshot of snapshots) {
       const { outcome, sentence } = await this.#runSnapshotAction(found, { do: 'remove-snapshot', snapshot })
       if (outcome !== 'done') return refuse(`Snapshot ${snapshot} could not be removed: ${sentence}`)
     }
-    return { ok: true, sentence: `${count(snapshots.length, 'snapshot')} removed.` }
+    return { ok: true, sentence: `${formatCount(snapshots.length, 'snapshot')} removed.` }
   }
 
   #runSnapshotAction(
@@ -189,7 +189,7 @@ export class PatchingService implements Patching {
     change: SnapshotActionRequest,
   ): Promise<ActionResult> {
     const work = { ...change, type, vmid, node }
-    return this.#parts.actions.perform({ purpose: 'patching', cluster, work }, this.#closed.signal)
+    return this.#deps.actions.perform({ purpose: 'patching', cluster, work }, this.#closed.signal)
   }
 }
 

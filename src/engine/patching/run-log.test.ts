@@ -2,12 +2,12 @@ import { expect, test } from 'vitest'
 import type { Input } from '../../core/state/types.ts'
 import { MemoryAlertStore } from '../testing/alert-store.ts'
 import { ManualClock } from '../testing/manual-clock.ts'
-import { MAX_PATCH_RUNS, MAX_PATCHED_GUESTS, REPORT_TIMEOUT_MS, RunLog } from './run-log.ts'
+import { MAX_PATCH_RUNS, MAX_PATCHED_GUESTS, PatchRunLog, REPORT_TIMEOUT_MS } from './run-log.ts'
 
 function bench() {
   const fed: Input[] = []
-  const parts = { clock: new ManualClock(), store: new MemoryAlertStore(), feed: (input: Input) => fed.push(input) }
-  return { fed, parts, log: new RunLog(parts) }
+  const parts = { clock: new ManualClock(), store: new MemoryAlertStore(), dispatch: (input: Input) => fed.push(input) }
+  return { fed, parts, log: new PatchRunLog(parts) }
 }
 
 test('a run that stops reporting times out with one summary, even after a restart', async () => {
@@ -15,7 +15,7 @@ test('a run that stops reporting times out with one summary, even after a restar
   log.report({ run: 'a', guests: [{ name: 'web', state: 'running', wayBack: 'Run this.' }] })
   await parts.clock.pass(REPORT_TIMEOUT_MS - 1)
   log.close()
-  const restarted = new RunLog(parts)
+  const restarted = new PatchRunLog(parts)
   expect(fed).toEqual([])
   await parts.clock.pass(1)
   expect(restarted.runs).toMatchObject([{ state: 'failed', guests: [{ state: 'unknown' }] }])
@@ -29,7 +29,7 @@ test('only the newest runs are kept', async () => {
     log.report({ run: `${run}`, guests: [], ended: true })
     await parts.clock.pass(1)
   }
-  expect(new RunLog(parts).runs.map(({ id }) => id).join()).toBe('10,9,8,7,6,5,4,3,2,1')
+  expect(new PatchRunLog(parts).runs.map(({ id }) => id).join()).toBe('10,9,8,7,6,5,4,3,2,1')
 })
 
 test('a report of too many guests is refused, and the summary of many stays short', () => {

@@ -1,5 +1,5 @@
-import { applyPatchReport, type PatchReport, type PatchRun, summaryOf } from '../../core/patching/run.ts'
-import { durationText } from '../../core/phrase.ts'
+import { formatDurationText } from '../../core/format.ts'
+import { applyPatchReport, type PatchReport, type PatchRun, summarizePatchRun } from '../../core/patching/run.ts'
 import type { Result } from '../../core/result.ts'
 import type { Input } from '../../core/state/types.ts'
 import { elapsedMs } from '../../core/time.ts'
@@ -12,22 +12,22 @@ export const MAX_PATCHED_GUESTS = 1_000
 /** A run times out after this long without a report, which is longer than any single playbook task may take. */
 export const REPORT_TIMEOUT_MS = 3 * 3_600_000
 
-export type RunLogParts = {
+export type PatchRunLogDeps = {
   readonly clock: Clock
   readonly store: Pick<AlertStore, 'transact'>
-  readonly feed: (input: Input) => void
+  readonly dispatch: (input: Input) => void
 }
 
 /** Records the recent Ansible runs. Each run ends with exactly one summary, even if Ansible never reports its end. */
-export class RunLog {
-  readonly #parts: RunLogParts
+export class PatchRunLog {
+  readonly #deps: PatchRunLogDeps
   #runs: PatchRuns
   #timer = new AbortController()
 
-  constructor(parts: RunLogParts) {
-    this.#parts = parts
-    const kept = parts.store.transact((rows) => rows.kept('patching'))
-    const runs = kept.ok ? kept.value.map(([, run]) => run as PatchRun) : []
+  constructor(deps: PatchRunLogDeps) {
+    this.#deps = deps
+    const storedRuns = deps.store.transact((rows) => rows.kept('patching'))
+    const runs = storedRuns.ok ? storedRuns.value.map(([, run]) => run as PatchRun) : []
     this.#runs = runs.sort((a, b) => b.startedAt.wallMs - a.startedAt.wallMs)
     void this.#scheduleTimeout()
   }
@@ -37,19 +37,20 @@ export class RunLog {
   }
 
   report(report: PatchReport): Result<{ sentence: string }> {
-    const { clock, store, feed } = this.#parts
+    const { clock, store, dispatch } = this.#deps
     const before = this.#runs.find(({ id }) => id === report.run)
-    if (before !== undefined && before.state !== 'running') return { ok: true, sentence: summaryOf(before) }
+    if (before !== undefined && before.state !== 'running') return { ok: true, sentence: summarizePatchRun(before) }
     const run = applyPatchReport(before, report, clock.now())
     if (run.guests.length > MAX_PATCHED_GUESTS) {
       return { ok: false, sentence: `A run can have at most ${MAX_PATCHED_GUESTS} guests: split it with --limit.` }
     }
-    const runs = before === undefined ? [run, ...this.#runs] : this.#runs.map((each) => (each === before ? run : each))
+    const runs =
+      before === undefined ? [run, ...this.#runs] : this.#runs.map((existing) => (existing === before ? run : existing))
     this.#runs = runs.slice(0, MAX_PATCH_RUNS)
-    const sentence = summaryOf(run)
+    const sentence = summarizePatchRun(run)
     // The summary event is committed before the run's record, so that a crash between the two writes causes a duplicate
     // summary rather than a lost one.
-    if (run.state !== 'running') feed({ kind: 'noted', code: `patching-${run.state}`, sentence })
+    if (run.state !== 'running') dispatch({ kind: 'noted', code: `patching-${run.state}`, sentence })
     // If the write fails, the run is still tracked in memory. A separate alert reports the disk failure.
     store.transact((rows) => {
       rows.keep('patching', run.id, run)
@@ -64,16 +65,16 @@ export class RunLog {
   }
 
   async #scheduleTimeout(): Promise<void> {
-    const { clock } = this.#parts
+    const { clock } = this.#deps
     this.#timer.abort()
     this.#timer = new AbortController()
     const { signal } = this.#timer
-    const leftMs = ({ reportedAt }: PatchRun) => REPORT_TIMEOUT_MS - elapsedMs(reportedAt, clock.now())
-    const [next] = this.#runs.filter(({ state }) => state === 'running').sort((a, b) => leftMs(a) - leftMs(b))
+    const remainingMs = ({ reportedAt }: PatchRun) => REPORT_TIMEOUT_MS - elapsedMs(reportedAt, clock.now())
+    const [next] = this.#runs.filter(({ state }) => state === 'running').sort((a, b) => remainingMs(a) - remainingMs(b))
     if (next === undefined) return
-    await clock.sleep(Math.max(0, leftMs(next)), signal)
+    await clock.sleep(Math.max(0, remainingMs(next)), signal)
     if (signal.aborted) return
-    const error = `Ansible has reported nothing for ${durationText(REPORT_TIMEOUT_MS)}. It may be stuck or may have been killed.`
+    const error = `Ansible has reported nothing for ${formatDurationText(REPORT_TIMEOUT_MS)}. It may be stuck or may have been killed.`
     this.report({ run: next.id, guests: [], ended: true, error })
   }
 }

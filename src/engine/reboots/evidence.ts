@@ -1,8 +1,8 @@
-import { evidenceFromEvents, historyWindow, type RebootWindow } from '../../core/reboots/corroborate.ts'
-import { firstJournalLine, lastJournalLine, msBetweenLines, parseLine } from '../../core/reboots/journal-line.ts'
+import { extractEventEvidence, getRebootHistoryWindow, type RebootWindow } from '../../core/reboots/event-evidence.ts'
+import { firstJournalLine, lastJournalLine, msBetweenLines, parseJournalLine } from '../../core/reboots/journal-line.ts'
 import type { BootRecord, ExternalEvidence, RebootEvidence } from '../../core/reboots/types.ts'
 import type { JournalTails, NodeKey, NodeObservation } from '../../ports/journal-tails.ts'
-import type { RebootWatchParts } from './parts.ts'
+import type { RebootWatchDeps } from './deps.ts'
 import type { BootLogs } from './read-boots.ts'
 
 /** A newly detected boot, with the available data about the previous one. */
@@ -18,7 +18,7 @@ export type DetectedBoot = NodeKey & {
 }
 
 /** The evidence for one reboot, ready to be classified. */
-export type RebootCase = {
+export type RebootEvidenceBundle = {
   readonly evidence: RebootEvidence
   /** The time at which the node booted again. */
   readonly atMs: number
@@ -37,44 +37,47 @@ const NETCONSOLE_AFTER_MS = 2_000
  * Collects the evidence for each reboot since the node was last seen, oldest first. Journal timestamps use the node's
  * clock, so they are measured relative to the first line of the current boot, whose time follows from the uptime.
  */
-export function collectRebootCases(
-  parts: RebootWatchParts,
-  begun: DetectedBoot,
+export function collectRebootEvidence(
+  deps: RebootWatchDeps,
+  detectedBoot: DetectedBoot,
   boots: BootLogs | undefined,
-): readonly RebootCase[] {
-  const { before, bootedMs } = begun
+): readonly RebootEvidenceBundle[] {
+  const { before, bootedMs } = detectedBoot
   const origin = firstJournalLine(boots?.current ?? [])
-  const absolute = (lines: readonly string[], find: typeof lastJournalLine): number | undefined => {
+  const toWallMs = (lines: readonly string[], find: typeof lastJournalLine): number | undefined => {
     const line = find(lines)
     return line === undefined || origin === undefined ? undefined : bootedMs - msBetweenLines(line, origin)
   }
-  const earlier = boots?.earlier ?? []
-  const reboots = earlier.map((lines, index) => {
-    const next = earlier[index + 1]
-    const endMs = absolute(lines, lastJournalLine)
+  const earlierBoots = boots?.previousBoots ?? []
+  const reboots = earlierBoots.map((lines, index) => {
+    const next = earlierBoots[index + 1]
+    const endMs = toWallMs(lines, lastJournalLine)
     return {
       lines,
       endMs,
-      atMs: next === undefined ? bootedMs : (absolute(next, firstJournalLine) ?? bootedMs),
+      atMs: next === undefined ? bootedMs : (toWallMs(next, firstJournalLine) ?? bootedMs),
       next: next ?? boots?.current ?? [],
     }
   })
-  const since = before === undefined ? undefined : before.seenMs - LAST_SEEN_TOLERANCE_MS
-  const wanted = reboots.filter(({ atMs }, index) => {
-    return index === reboots.length - 1 || (since !== undefined && atMs > since)
+  const sinceMs = before === undefined ? undefined : before.seenMs - LAST_SEEN_TOLERANCE_MS
+  const newReboots = reboots.filter(({ atMs }, index) => {
+    return index === reboots.length - 1 || (sinceMs !== undefined && atMs > sinceMs)
   })
-  if (wanted.length === 0) {
+  if (newReboots.length === 0) {
     return [
-      buildRebootCase(
-        parts,
-        begun,
+      buildEvidenceBundle(
+        deps,
+        detectedBoot,
         { lines: [], atMs: bootedMs, next: boots?.current ?? [] },
         { first: true, last: true },
       ),
     ]
   }
-  return wanted.map((reboot, index) => {
-    return buildRebootCase(parts, begun, reboot, { first: index === 0, last: index === wanted.length - 1 })
+  return newReboots.map((reboot, index) => {
+    return buildEvidenceBundle(deps, detectedBoot, reboot, {
+      first: index === 0,
+      last: index === newReboots.length - 1,
+    })
   })
 }
 
@@ -89,23 +92,23 @@ type Reboot = {
  * Builds the evidence for one reboot. A node may have rebooted several times since it was last seen: `first` is true
  * for the earliest of those reboots, and `last` is true for the most recent one.
  */
-function buildRebootCase(
-  parts: RebootWatchParts,
-  begun: DetectedBoot,
+function buildEvidenceBundle(
+  deps: RebootWatchDeps,
+  detectedBoot: DetectedBoot,
   { lines, endMs, atMs, next }: Reboot,
   { first, last }: { readonly first: boolean; readonly last: boolean },
-): RebootCase {
-  const { node, before, kernel, bootId } = begun
+): RebootEvidenceBundle {
+  const { node, before, kernel, bootId } = detectedBoot
   const seenMs = first ? before?.seenMs : undefined
   // If the log ends long before the node was last seen, it belongs to an older boot, and the boot in which the node was
   // seen is missing from the journal.
-  const isOther = endMs !== undefined && seenMs !== undefined && endMs < seenMs - MAX_JOURNAL_IDLE_MS
-  const previous: BootRecord | undefined = isOther || lines.length === 0 ? undefined : { lines, endMissing: false }
-  const lives = [seenMs, isOther ? undefined : endMs].filter((ms) => ms !== undefined)
-  const lastLifeMs = lives.length === 0 ? undefined : Math.min(atMs, Math.max(...lives))
+  const isOlderBoot = endMs !== undefined && seenMs !== undefined && endMs < seenMs - MAX_JOURNAL_IDLE_MS
+  const previous: BootRecord | undefined = isOlderBoot || lines.length === 0 ? undefined : { lines, endMissing: false }
+  const aliveTimes = [seenMs, isOlderBoot ? undefined : endMs].filter((ms) => ms !== undefined)
+  const lastLifeMs = aliveTimes.length === 0 ? undefined : Math.min(atMs, Math.max(...aliveTimes))
   const window = { fromMs: lastLifeMs ?? atMs - DEFAULT_DOWNTIME_MS, untilMs: atMs }
-  const copied = first && before?.bootId !== undefined ? parts.tails.tail(begun, before.bootId) : []
-  const kernels = kernelReleases(first && last ? before?.kernel : undefined, kernel)
+  const copiedLines = first && before?.bootId !== undefined ? deps.tails.tail(detectedBoot, before.bootId) : []
+  const kernels = parseKernelReleases(first && last ? before?.kernel : undefined, kernel)
   return {
     atMs,
     lastLifeMs,
@@ -114,9 +117,9 @@ function buildRebootCase(
       node,
       previous,
       ...(next.length === 0 ? {} : { current: { lines: next, endMissing: true } }),
-      ...(copied.length === 0 ? {} : { copy: { lines: copied, endMissing: true } }),
+      ...(copiedLines.length === 0 ? {} : { copy: { lines: copiedLines, endMissing: true } }),
       also: {
-        ...externalEvidence(parts, begun, window),
+        ...collectExternalEvidence(deps, detectedBoot, window),
         ...(first && before?.haActive !== undefined ? { haActive: before.haActive } : {}),
         kernels,
       },
@@ -124,30 +127,34 @@ function buildRebootCase(
   }
 }
 
-function externalEvidence(parts: RebootWatchParts, begun: DetectedBoot, window: RebootWindow): ExternalEvidence {
-  const { tails, history, clock, also } = parts
-  const { host } = begun
-  const peers = peerHaLogLines(tails, begun, window, clock.now().wallMs)
-  const ofCluster = peers.length === 0 ? {} : { peerLines: peers }
-  if (host === undefined) return ofCluster
-  const heard = tails
+function collectExternalEvidence(
+  deps: RebootWatchDeps,
+  detectedBoot: DetectedBoot,
+  window: RebootWindow,
+): ExternalEvidence {
+  const { tails, history, clock, also } = deps
+  const { host } = detectedBoot
+  const peers = findPeerHaLogLines(tails, detectedBoot, window, clock.now().wallMs)
+  const peerEvidence = peers.length === 0 ? {} : { peerLines: peers }
+  if (host === undefined) return peerEvidence
+  const netconsoleLines = tails
     .kernelLines(host, window.fromMs - NETCONSOLE_BEFORE_MS)
     ?.filter(({ atMs }) => atMs <= window.untilMs + NETCONSOLE_AFTER_MS)
   return {
-    ...evidenceFromEvents(host, window, history(historyWindow(window))),
+    ...extractEventEvidence(host, window, history(getRebootHistoryWindow(window))),
     ...also?.(host, window),
-    ...ofCluster,
-    ...(heard === undefined ? {} : { netconsole: heard.map(({ text }) => text) }),
+    ...peerEvidence,
+    ...(netconsoleLines === undefined ? {} : { netconsole: netconsoleLines.map(({ text }) => text) }),
   }
 }
 
 /** Matches the release in a kernel string from the API, such as `Linux 6.14.8-2-pve #1 SMP ...`. */
 const KERNEL_RELEASE_PATTERN = /\d+\.\d+\.\S+/
 
-function kernelReleases(before: string | undefined, after: string | undefined): ExternalEvidence['kernels'] {
-  const was = KERNEL_RELEASE_PATTERN.exec(before ?? '')?.[0]
-  const is = KERNEL_RELEASE_PATTERN.exec(after ?? '')?.[0]
-  return was === undefined || is === undefined ? undefined : { before: was, after: is }
+function parseKernelReleases(before: string | undefined, after: string | undefined): ExternalEvidence['kernels'] {
+  const oldRelease = KERNEL_RELEASE_PATTERN.exec(before ?? '')?.[0]
+  const newRelease = KERNEL_RELEASE_PATTERN.exec(after ?? '')?.[0]
+  return oldRelease === undefined || newRelease === undefined ? undefined : { before: oldRelease, after: newRelease }
 }
 
 /**
@@ -166,7 +173,7 @@ const MAX_PEER_LINES = 20
  * Returns the lines that the HA managers of other nodes logged about this node in the given time window. The lines are
  * read from the local copies of those nodes' journals.
  */
-function peerHaLogLines(
+function findPeerHaLogLines(
   tails: JournalTails,
   { cluster, node, peers }: NodeKey & { readonly peers: readonly string[] },
   { fromMs, untilMs }: RebootWindow,
@@ -174,14 +181,14 @@ function peerHaLogLines(
 ): readonly string[] {
   return peers
     .flatMap((peer) => {
-      const seen = tails.seen({ cluster, node: peer })
-      if (seen?.bootId === undefined) return []
-      const lines = tails.tail({ cluster, node: peer }, seen.bootId)
+      const observation = tails.seen({ cluster, node: peer })
+      if (observation?.bootId === undefined) return []
+      const lines = tails.tail({ cluster, node: peer }, observation.bootId)
       const newest = lastJournalLine(lines)
       if (newest === undefined) return []
       return lines.filter((text) => {
         if (!text.includes(`'${node}'`)) return false
-        const line = parseLine(text)
+        const line = parseJournalLine(text)
         if (line?.identifier !== 'pve-ha-crm') return false
         const atMs = nowMs - msBetweenLines(line, newest)
         return atMs >= fromMs - PEER_LOG_TOLERANCE_MS && atMs <= untilMs + PEER_LOG_WINDOW_MS + PEER_LOG_TOLERANCE_MS

@@ -1,23 +1,23 @@
 import type { ApiFailure } from '../../core/cluster/types.ts'
 import { splitBoots } from '../../core/reboots/boots.ts'
-import { msBetweenLines, parseLine, stripControlCharacters } from '../../core/reboots/journal-line.ts'
+import { msBetweenLines, parseJournalLine, stripControlCharacters } from '../../core/reboots/journal-line.ts'
 import type { CodedFailure } from '../../core/result.ts'
-import type { At } from '../../core/time.ts'
+import type { Instant } from '../../core/time.ts'
 import type { Clock } from '../../ports/clock.ts'
 import type { ClusterWatch, JournalExcerpt, JournalQuery } from '../../ports/cluster.ts'
 import type { JournalTails, NodeKey } from '../../ports/journal-tails.ts'
 
-export type FollowerParts = {
+export type JournalFollowerDeps = {
   readonly clock: Clock
   readonly watch: ClusterWatch
   readonly tails: JournalTails
-  readonly followMs: number
+  readonly journalPollIntervalMs: number
   /** The journal position that was reached before the watchdog restarted. */
   readonly cursor?: string
   /** Reports whether the node is responding. Polling an unresponsive node would only tie up a connection. */
   readonly answers: () => boolean
   /** Called with the new journal cursor and the ID of the boot that the cursor points into. */
-  readonly followed: (cursor: string, bootId: string | undefined) => void
+  readonly onCursorAdvanced: (cursor: string, bootId: string | undefined) => void
   /**
    * Called after each poll with any journal lines from the last minute, which are used to detect imminent fencing or a
    * shutdown.
@@ -27,9 +27,9 @@ export type FollowerParts = {
    * Called with all journal lines after the cursor, regardless of their age. It is not called for the first read, which
    * has no cursor and returns past lines.
    */
-  readonly newLines?: (lines: readonly string[]) => void
-  /** Called instead of `newLines` after the first read, with the journal lines from the last hour. */
-  readonly recentLines?: (lines: readonly string[]) => void
+  readonly onNewLines?: (lines: readonly string[]) => void
+  /** Called instead of `onNewLines` after the first read, with the journal lines from the last hour. */
+  readonly onRecentLines?: (lines: readonly string[]) => void
   readonly log?: (level: 'info' | 'warn', sentence: string) => void
 }
 
@@ -47,18 +47,18 @@ const MAX_FAILURES = 3
 /** Polls one node's journal for new lines and keeps a local copy of the most recent ones. */
 export class JournalFollower {
   readonly #node: NodeKey
-  readonly #parts: FollowerParts
+  readonly #deps: JournalFollowerDeps
   readonly #closing = new AbortController()
   #cursor: string | undefined
-  #readAt: At | undefined
+  #readAt: Instant | undefined
   #failures = 0
   #error: CodedFailure<ApiFailure> | undefined
   #running: Promise<void> = Promise.resolve()
 
-  constructor(node: NodeKey, parts: FollowerParts) {
+  constructor(node: NodeKey, deps: JournalFollowerDeps) {
     this.#node = node
-    this.#parts = parts
-    this.#cursor = parts.cursor
+    this.#deps = deps
+    this.#cursor = deps.cursor
   }
 
   /** The reason why the last poll failed, if it did. */
@@ -76,16 +76,16 @@ export class JournalFollower {
   }
 
   async #run(): Promise<void> {
-    const { clock, followMs, answers } = this.#parts
+    const { clock, journalPollIntervalMs, answers } = this.#deps
     while (!this.#closing.signal.aborted) {
-      const pauseMs = answers() ? await this.#poll() : followMs
+      const pauseMs = answers() ? await this.#poll() : journalPollIntervalMs
       await clock.sleep(pauseMs, this.#closing.signal)
     }
   }
 
   /** Polls the journal once and returns the delay until the next poll. */
   async #poll(): Promise<number> {
-    const { watch, followMs } = this.#parts
+    const { watch, journalPollIntervalMs } = this.#deps
     const query: JournalQuery =
       this.#cursor === undefined
         ? { lastEntries: INITIAL_LINE_COUNT, maxBytes: MAX_BYTES }
@@ -96,46 +96,46 @@ export class JournalFollower {
       this.#failures = 0
       this.#error = undefined
       this.#processLines(outcome.value)
-      return followMs
+      return journalPollIntervalMs
     }
     this.#recordError(outcome)
     if (outcome.code === 'forbidden' || outcome.code === 'not-supported') return FORBIDDEN_RETRY_MS
     this.#failures += 1
     if (this.#failures >= MAX_FAILURES && maySignalInvalidCursor(outcome.code)) this.#cursor = undefined
-    return followMs
+    return journalPollIntervalMs
   }
 
   #recordError(error: CodedFailure<ApiFailure>): void {
     if (error.code === this.#error?.code) return
     this.#error = error
-    this.#parts.log?.('warn', `Cannot copy the journal of ${this.#node.node}: ${error.sentence}`)
+    this.#deps.log?.('warn', `Cannot copy the journal of ${this.#node.node}: ${error.sentence}`)
   }
 
-  #processLines(part: JournalExcerpt): void {
-    const { tails, clock, live, followed } = this.#parts
-    const boots = splitBoots(part.lines.map(stripControlCharacters))
-    const newest = boots.at(-1) ?? []
-    if (this.#cursor !== undefined) this.#parts.newLines?.(boots.flat())
-    else this.#parts.recentLines?.(lastHourOf(newest))
-    const boot = part.bootId ?? (boots.length === 1 ? bootIdOf(this.#cursor) : undefined)
+  #processLines(excerpt: JournalExcerpt): void {
+    const { tails, clock, live, onCursorAdvanced } = this.#deps
+    const boots = splitBoots(excerpt.lines.map(stripControlCharacters))
+    const newestBootLines = boots.at(-1) ?? []
+    if (this.#cursor !== undefined) this.#deps.onNewLines?.(boots.flat())
+    else this.#deps.onRecentLines?.(filterLastHour(newestBootLines))
+    const bootId = excerpt.bootId ?? (boots.length === 1 ? parseCursorBootId(this.#cursor) : undefined)
     // Only the lines of the newest boot are copied locally. Lines that the API returns for an earlier boot are already
     // safely stored on the node's disk.
-    if (boot !== undefined && newest.length > 0) tails.add(this.#node, boot, newest)
+    if (bootId !== undefined && newestBootLines.length > 0) tails.add(this.#node, bootId, newestBootLines)
     const now = clock.now()
     const isLive = this.#readAt !== undefined && now.monoMs - this.#readAt.monoMs <= MAX_LIVE_LINE_AGE_MS
     // Check the new lines for fencing and shutdowns. After a reboot, only the lines of the new boot are checked.
-    if (isLive) live(newest)
+    if (isLive) live(newestBootLines)
     this.#readAt = now
-    const cursor = part.endCursor ?? part.startCursor
+    const cursor = excerpt.endCursor ?? excerpt.startCursor
     if (cursor === undefined) return
     this.#cursor = cursor
-    followed(cursor, boot)
+    onCursorAdvanced(cursor, bootId)
   }
 }
 
 /** Returns the lines from the last hour. The timestamps have no time zone, so ages are relative to the newest line. */
-function lastHourOf(lines: readonly string[]): readonly string[] {
-  const parsed = lines.map((line) => parseLine(line))
+function filterLastHour(lines: readonly string[]): readonly string[] {
+  const parsed = lines.map((line) => parseJournalLine(line))
   const last = parsed.findLast((line) => line !== undefined)
   return lines.slice(parsed.findLastIndex((line) => line && last && msBetweenLines(line, last) > RECENT_MS) + 1)
 }
@@ -145,6 +145,6 @@ function maySignalInvalidCursor(code: string): boolean {
 }
 
 /** Extracts the boot ID from a cursor of the form `s=...;i=...;b=571e...;m=...`. */
-function bootIdOf(cursor: string | undefined): string | undefined {
+function parseCursorBootId(cursor: string | undefined): string | undefined {
   return /(?:^|;)b=([0-9a-f]+)(?:;|$)/.exec(cursor ?? '')?.[1]
 }

@@ -1,11 +1,11 @@
 import { afterEach, beforeEach, describe, expect, it } from 'vitest'
 import { MemoryJournalTails } from '../../store/tails/memory-tails.ts'
-import { FakeWatch } from '../testing/fake-watch.ts'
-import { MINUTE, RebootBench } from '../testing/reboot-bench.ts'
+import { FakeClusterWatch } from '../testing/fake-watch.ts'
+import { MINUTE, RebootHarness } from '../testing/reboot-harness.ts'
 
-let bench: RebootBench
+let bench: RebootHarness
 beforeEach(() => {
-  bench = new RebootBench(new MemoryJournalTails())
+  bench = new RebootHarness(new MemoryJournalTails())
 })
 afterEach(() => bench.stop())
 
@@ -17,9 +17,9 @@ describe('a running node', () => {
     bench.pve1.say('pve-ha-lrm[144]', "lost lock 'ha_agent_pve1_lock - cfs lock update failed - Permission denied")
     await bench.pass(20_000)
     await bench.pass(20_000)
-    expect(bench.said.filter((line) => line.startsWith('fence pve1 true'))).toHaveLength(1)
+    expect(bench.messages.filter((line) => line.startsWith('fence pve1 true'))).toHaveLength(1)
     await bench.pass(5 * MINUTE)
-    expect(bench.said.at(-1)).toBe('fence pve1 false: pve1: its watchdog did not reset it.')
+    expect(bench.messages.at(-1)).toBe('fence pve1 false: pve1: its watchdog did not reset it.')
   })
 
   it('no fencing warning is raised if the LRM holds no watchdog or only the manager lost its lock', async () => {
@@ -30,7 +30,7 @@ describe('a running node', () => {
     bench.pve1.say('pve-ha-crm[159]', "lost lock 'ha_manager_lock - cfs lock update failed - Permission denied")
     bench.pve1.say('pve-ha-crm[159]', 'status change master => lost_manager_lock')
     await bench.pass(MINUTE)
-    expect(bench.said.filter((line) => line.includes('true'))).toEqual([])
+    expect(bench.messages.filter((line) => line.includes('true'))).toEqual([])
   })
 
   it('the fencing warning stays if HA logs again after its watchdog has expired', async () => {
@@ -41,7 +41,7 @@ describe('a running node', () => {
     await bench.pass(20_000)
     bench.pve1.say('pve-ha-lrm[144]', "successfully acquired lock 'ha_agent_pve1_lock'")
     await bench.pass(20_000)
-    expect(bench.said.filter((line) => line.startsWith('fence pve1'))).toEqual([
+    expect(bench.messages.filter((line) => line.startsWith('fence pve1'))).toEqual([
       'fence pve1 false: pve1: no sign of fencing so far.',
       'fence pve1 true: pve1: watchdog-mux has stopped feeding the watchdog device. The node will reset within seconds.',
     ])
@@ -51,7 +51,7 @@ describe('a running node', () => {
     bench.pve1.say('watchdog-mux[134]', 'client (PID 144) watchdog is about to expire')
     bench.startWatch()
     await bench.pass(2 * MINUTE)
-    expect(bench.said.filter((line) => line.includes('true'))).toEqual([])
+    expect(bench.messages.filter((line) => line.includes('true'))).toEqual([])
   })
 
   it('a clean shutdown of a node is reported once', async () => {
@@ -62,7 +62,7 @@ describe('a running node', () => {
     bench.pve1.say('pve-ha-lrm[144]', "got shutdown request with shutdown policy 'conditional'")
     bench.pve1.say('pve-ha-lrm[144]', 'reboot LRM, stop and freeze all services')
     await bench.pass(20_000)
-    expect(bench.said.filter((line) => line.startsWith('stop'))).toEqual(['stop pve1 rebooting'])
+    expect(bench.messages.filter((line) => line.startsWith('stop'))).toEqual(['stop pve1 rebooting'])
   })
 })
 
@@ -70,11 +70,11 @@ describe('a clean departure that peers observed', () => {
   const formed = (words: string) => `  [TOTEM ] A new membership (1.15) was formed. Members ${words}`
   const listening = () =>
     bench.startWatch({
-      reporting: {
+      rebootCallbacks: {
         rebooted: (reboot) => bench.rebooted.push(reboot),
         fence: () => {},
-        cleanStop: ({ node }, _, kind) => bench.said.push(`stop ${node} ${kind}`),
-        stopOver: ({ node }) => bench.said.push(`over ${node}`),
+        onCleanShutdown: ({ node }, _, kind) => bench.messages.push(`stop ${node} ${kind}`),
+        onShutdownEnded: ({ node }) => bench.messages.push(`over ${node}`),
       },
     })
 
@@ -84,11 +84,11 @@ describe('a clean departure that peers observed', () => {
     bench.cluster.unreachableNodes.add('pve1')
     bench.pve2.say('corosync[70]', formed('left: 1'))
     await bench.pass(MINUTE)
-    expect(bench.said).toEqual(['stop pve1 shut-down'])
+    expect(bench.messages).toEqual(['stop pve1 shut-down'])
     bench.pve2.say('corosync[70]', formed('joined: 1'))
     bench.cluster.unreachableNodes.delete('pve1')
     await bench.pass(MINUTE)
-    expect(bench.said).toEqual(['stop pve1 shut-down', 'over pve1'])
+    expect(bench.messages).toEqual(['stop pve1 shut-down', 'over pve1'])
     expect(bench.rebooted).toEqual([])
   })
 
@@ -101,12 +101,12 @@ describe('a clean departure that peers observed', () => {
     bench.pve2.say('corosync[70]', formed('left: 1'))
     bench.pve2.say('corosync[70]', formed('joined: 1'))
     await bench.pass(MINUTE)
-    expect(bench.said).toEqual([])
+    expect(bench.messages).toEqual([])
     bench.pve1.say('systemd-logind[61]', 'System is rebooting.')
     await bench.pass(20_000)
     bench.pve2.say('corosync[70]', formed('left: 1'))
     await bench.pass(MINUTE)
-    expect(bench.said).toEqual(['stop pve1 rebooting'])
+    expect(bench.messages).toEqual(['stop pve1 rebooting'])
   })
 
   it('a departure only counts as a clean stop if there is a listener for the rejoin', async () => {
@@ -114,7 +114,7 @@ describe('a clean departure that peers observed', () => {
     await bench.pass(2 * MINUTE)
     bench.pve2.say('corosync[70]', formed('left: 1'))
     await bench.pass(MINUTE)
-    expect(bench.said.filter((line) => line.startsWith('stop'))).toEqual([])
+    expect(bench.messages.filter((line) => line.startsWith('stop'))).toEqual([])
   })
 })
 
@@ -144,10 +144,10 @@ describe('a query', () => {
       code: 'no-such-node',
       sentence: 'There is no Proxmox node named pve9. Known nodes: pve1, pve2.',
     })
-    const other = new FakeWatch('away', [bench.pve1])
+    const other = new FakeClusterWatch('away', [bench.pve1])
     other.poll()
     const both = bench.startWatch({
-      clusters: [bench.cluster, other].map((watch) => ({ watch, journals: true, hostOf: () => undefined })),
+      clusters: [bench.cluster, other].map((watch) => ({ watch, journals: true, findHostName: () => undefined })),
     })
     expect(await both.reboots('pve1')).toMatchObject({
       sentence: 'There are several nodes named pve1: specify home/pve1 or away/pve1.',

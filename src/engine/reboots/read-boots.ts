@@ -3,11 +3,11 @@ import { stripControlCharacters } from '../../core/reboots/journal-line.ts'
 import type { ApiOutcome, ClusterWatch, JournalExcerpt, JournalQuery } from '../../ports/cluster.ts'
 
 /** The last journal lines of each earlier boot, oldest first, and the first lines of the current boot. */
-export type BootLogs = { readonly earlier: readonly (readonly string[])[]; readonly current: readonly string[] }
+export type BootLogs = { readonly previousBoots: readonly (readonly string[])[]; readonly current: readonly string[] }
 
-export type BootsQuery = {
+export type BootLogsQuery = {
   /** The start of the current boot on the node's clock. */
-  readonly bootedS: number
+  readonly bootedAtS: number
   /** The ID of the current boot, if it is known. */
   readonly bootId?: string
   /** The time between the last observation of the node and the current boot. */
@@ -41,38 +41,38 @@ const MAX_LINES_PER_BOOT = 2_000
 export async function readBootLogs(
   watch: ClusterWatch,
   node: string,
-  query: BootsQuery,
+  query: BootLogsQuery,
   signal: AbortSignal,
 ): Promise<ApiOutcome<BootLogs>> {
-  const { bootedS, gapS, bootId, cursor } = query
-  const ask = async (part: JournalQuery) => {
-    const outcome = await watch.journal(node, part, signal)
-    return outcome.ok ? ({ ok: true, value: bootLogsOf(outcome.value, bootId) } as const) : outcome
+  const { bootedAtS, gapS, bootId, cursor } = query
+  const queryBootLogs = async (journalQuery: JournalQuery) => {
+    const outcome = await watch.journal(node, journalQuery, signal)
+    return outcome.ok ? ({ ok: true, value: toBootLogs(outcome.value, bootId) } as const) : outcome
   }
-  let begin: readonly string[] = []
-  for (const backS of [gapS + 15 * MINUTE_S, Math.max(gapS, DAY_S) * 2, Math.max(gapS, 7 * DAY_S) * 4]) {
-    const around = { sinceS: bootedS - backS, untilS: bootedS + READ_AFTER_BOOT_S }
-    const found = await ask({ ...around, lastEntries: MAX_LINES, maxBytes: MAX_BYTES })
+  let currentBootLines: readonly string[] = []
+  for (const lookbackS of [gapS + 15 * MINUTE_S, Math.max(gapS, DAY_S) * 2, Math.max(gapS, 7 * DAY_S) * 4]) {
+    const timeRange = { sinceS: bootedAtS - lookbackS, untilS: bootedAtS + READ_AFTER_BOOT_S }
+    const found = await queryBootLogs({ ...timeRange, lastEntries: MAX_LINES, maxBytes: MAX_BYTES })
     if (!found.ok) return found
-    if (found.value.earlier.length > 0) return found
-    begin = found.value.current
+    if (found.value.previousBoots.length > 0) return found
+    currentBootLines = found.value.current
   }
   if (cursor !== undefined) {
-    const found = await ask({ startCursor: cursor, maxBytes: MAX_BYTES_FROM_CURSOR })
-    if (found.ok && found.value.earlier.length > 0) return found
+    const found = await queryBootLogs({ startCursor: cursor, maxBytes: MAX_BYTES_FROM_CURSOR })
+    if (found.ok && found.value.previousBoots.length > 0) return found
   }
-  return { ok: true, value: { earlier: [], current: begin } }
+  return { ok: true, value: { previousBoots: [], current: currentBootLines } }
 }
 
-function bootLogsOf({ lines, bootId }: JournalExcerpt, present: string | undefined): BootLogs {
+function toBootLogs({ lines, bootId }: JournalExcerpt, currentBootId: string | undefined): BootLogs {
   const boots = splitBoots(lines.map(stripControlCharacters))
   // If the node's clock was wrong at boot, the queried time range may miss the current boot. In that case all returned
   // lines belong to earlier boots.
-  const endsBefore = present !== undefined && bootId !== undefined && bootId !== present
-  const earlier = endsBefore ? boots : boots.slice(0, -1)
-  const current = endsBefore ? [] : (boots.at(-1) ?? [])
+  const missesCurrentBoot = currentBootId !== undefined && bootId !== undefined && bootId !== currentBootId
+  const earlier = missesCurrentBoot ? boots : boots.slice(0, -1)
+  const current = missesCurrentBoot ? [] : (boots.at(-1) ?? [])
   return {
-    earlier: earlier.map((each) => each.slice(-MAX_LINES_PER_BOOT)),
+    previousBoots: earlier.map((bootLines) => bootLines.slice(-MAX_LINES_PER_BOOT)),
     current: current.slice(0, MAX_LINES_PER_BOOT),
   }
 }

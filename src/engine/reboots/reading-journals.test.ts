@@ -1,11 +1,11 @@
 import { afterEach, beforeEach, describe, expect, it } from 'vitest'
 import { MemoryJournalTails } from '../../store/tails/memory-tails.ts'
 import type { FakeNode } from '../testing/fake-watch.ts'
-import { HOUR, MINUTE, RebootBench } from '../testing/reboot-bench.ts'
+import { HOUR, MINUTE, RebootHarness } from '../testing/reboot-harness.ts'
 
-let bench: RebootBench
+let bench: RebootHarness
 beforeEach(() => {
-  bench = new RebootBench(new MemoryJournalTails())
+  bench = new RebootHarness(new MemoryJournalTails())
 })
 afterEach(() => bench.stop())
 
@@ -31,10 +31,10 @@ describe('the journal', () => {
 
   it('the last hour of a journal that is read for the first time is passed on, once', async () => {
     bench.pve1.say('smartd[66]', 'long ago')
-    bench.pve1.errorMs = 2 * HOUR
+    bench.pve1.clockOffsetMs = 2 * HOUR
     bench.pve1.say('smartd[66]', 'recently')
     const lines: string[] = []
-    bench.startWatch({ recentLines: ({ node }, each) => lines.push(...(node === 'pve1' ? each : [])) })
+    bench.startWatch({ onRecentLines: ({ node }, each) => lines.push(...(node === 'pve1' ? each : [])) })
     await bench.pass(5 * MINUTE)
     expect(lines.filter((line) => line.includes('smartd'))).toEqual([expect.stringContaining('recently')])
   })
@@ -67,8 +67,8 @@ describe('the journal', () => {
   })
 
   it.each([
-    ['without borders', (node: FakeNode) => Object.assign(node, { drawsBorders: false })],
-    ['by a clock that is an hour ahead', (node: FakeNode) => Object.assign(node, { errorMs: HOUR })],
+    ['without borders', (node: FakeNode) => Object.assign(node, { emitsRebootMarkers: false })],
+    ['by a clock that is an hour ahead', (node: FakeNode) => Object.assign(node, { clockOffsetMs: HOUR })],
   ])('a journal %s is still read', async (_, change) => {
     change(bench.pve1)
     bench.startWatch()
@@ -84,9 +84,9 @@ describe('the journal', () => {
     bench.pve1.say('kernel', 'Kernel panic - not syncing: Fatal exception')
     bench.cluster.unreachableNodes.add('pve1')
     await bench.pass(MINUTE)
-    bench.pve1.errorMs = -400 * 24 * HOUR
+    bench.pve1.clockOffsetMs = -400 * 24 * HOUR
     bench.pve1.boot()
-    bench.pve1.errorMs = 0
+    bench.pve1.clockOffsetMs = 0
     await bench.pass(20_000)
     // The clock has been corrected by now, and the view reports the corrected time.
     bench.cluster.unreachableNodes.delete('pve1')

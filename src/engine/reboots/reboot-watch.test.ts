@@ -1,10 +1,10 @@
 import { afterEach, beforeEach, describe, expect, it } from 'vitest'
 import { MemoryJournalTails } from '../../store/tails/memory-tails.ts'
-import { MINUTE, RebootBench } from '../testing/reboot-bench.ts'
+import { MINUTE, RebootHarness } from '../testing/reboot-harness.ts'
 
-let bench: RebootBench
+let bench: RebootHarness
 beforeEach(() => {
-  bench = new RebootBench(new MemoryJournalTails())
+  bench = new RebootHarness(new MemoryJournalTails())
 })
 afterEach(() => bench.stop())
 
@@ -226,11 +226,11 @@ describe('a restart of the watchdog', () => {
     const first = bench.startWatch()
     await bench.pass(MINUTE)
     await bench.cut(bench.pve1, MINUTE)
-    expect(bench.said.filter((line) => line.startsWith('remembered'))).toEqual([])
+    expect(bench.messages.filter((line) => line.startsWith('remembered'))).toEqual([])
     await first.stop()
     bench.startWatch()
     await bench.pass(MINUTE)
-    expect(bench.said.filter((line) => line.startsWith('remembered'))).toEqual([
+    expect(bench.messages.filter((line) => line.startsWith('remembered'))).toEqual([
       expect.stringMatching(/^remembered pve1: pve1: It went down abruptly/),
     ])
   })

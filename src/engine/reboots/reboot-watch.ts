@@ -1,9 +1,9 @@
-import type { RebootsAnswer } from '../../ports/reboots.ts'
-import { NodeRebootTracker } from './node-fate.ts'
-import type { RebootWatchCluster, RebootWatchParts } from './parts.ts'
+import type { RebootListResult } from '../../ports/reboots.ts'
+import type { RebootWatchCluster, RebootWatchDeps } from './deps.ts'
+import { NodeRebootTracker } from './node-reboot-tracker.ts'
 
-const FLUSH_MS = 10_000
-const TICK_MS = 10_000
+const FLUSH_INTERVAL_MS = 10_000
+const TICK_INTERVAL_MS = 10_000
 /** The longest time that a user's request waits for the analysis. */
 const ANALYSIS_TIMEOUT_MS = 12_000
 const MAX_REBOOTS = 50
@@ -13,18 +13,18 @@ const MAX_REBOOTS = 50
  * cluster status, and the journals if that is allowed.
  */
 export class RebootWatch {
-  readonly #parts: RebootWatchParts
+  readonly #deps: RebootWatchDeps
   readonly #trackers = new Map<string, NodeRebootTracker>()
   readonly #closing = new AbortController()
   #unsubscribe: readonly (() => void)[] = []
   #running: Promise<unknown> = Promise.resolve()
 
-  constructor(parts: RebootWatchParts) {
-    this.#parts = parts
+  constructor(deps: RebootWatchDeps) {
+    this.#deps = deps
   }
 
   start(): void {
-    this.#unsubscribe = this.#parts.clusters.map((cluster) => {
+    this.#unsubscribe = this.#deps.clusters.map((cluster) => {
       this.#checkCluster(cluster)
       return cluster.watch.subscribe(() => this.#checkCluster(cluster))
     })
@@ -33,25 +33,27 @@ export class RebootWatch {
 
   /** Stops all work and flushes the collected data to disk, if the disk is writable. */
   async stop(): Promise<void> {
-    for (const end of this.#unsubscribe) end()
+    for (const unsubscribe of this.#unsubscribe) unsubscribe()
     this.#closing.abort()
-    await Promise.all([...this.#trackers.values()].map((fate) => fate.close()))
+    await Promise.all([...this.#trackers.values()].map((tracker) => tracker.close()))
     await this.#running
-    while (this.#parts.tails.flush().more === true);
+    while (this.#deps.tails.flush().more === true);
   }
 
   /**
    * Explains why a node rebooted. `node` is a node name, `CLUSTER/NODE` or a host name. `boot` counts back from the
    * newest, which is -1, and defaults to all known reboots. The newest reboot is analyzed first if necessary.
    */
-  async reboots(node: string, boot?: number): Promise<RebootsAnswer> {
-    const found = this.#find(node)
+  async reboots(node: string, boot?: number): Promise<RebootListResult> {
+    const found = this.#findTracker(node)
     if (typeof found === 'string') return { ok: false, code: 'no-such-node', sentence: found }
     const { key, host } = found
     await this.#waitWithTimeout(found.analyzeLatestReboot())
-    const all = this.#parts.tails.judged(key, MAX_REBOOTS).map((each, index) => ({ ...each, boot: -1 - index }))
-    const reboots = boot === undefined ? all : all.filter((each) => each.boot === boot)
-    if (boot !== undefined && reboots.length === 0) return noSuchBoot(key.node, all.length, found.answers)
+    const allReboots = this.#deps.tails
+      .judged(key, MAX_REBOOTS)
+      .map((reboot, index) => ({ ...reboot, boot: -1 - index }))
+    const reboots = boot === undefined ? allReboots : allReboots.filter((reboot) => reboot.boot === boot)
+    if (boot !== undefined && reboots.length === 0) return noSuchBootFailure(key.node, allReboots.length, found.answers)
     return { ok: true, cluster: key.cluster, node: key.node, host, reboots }
   }
 
@@ -63,26 +65,26 @@ export class RebootWatch {
     )
   }
 
-  async #waitWithTimeout(knowing: Promise<void>): Promise<void> {
-    const answered = new AbortController()
-    const signal = AbortSignal.any([answered.signal, this.#closing.signal])
-    await Promise.race([knowing, this.#parts.clock.sleep(ANALYSIS_TIMEOUT_MS, signal)])
-    answered.abort()
+  async #waitWithTimeout(analysis: Promise<void>): Promise<void> {
+    const timeoutAbort = new AbortController()
+    const signal = AbortSignal.any([timeoutAbort.signal, this.#closing.signal])
+    await Promise.race([analysis, this.#deps.clock.sleep(ANALYSIS_TIMEOUT_MS, signal)])
+    timeoutAbort.abort()
   }
 
-  #find(name: string): NodeRebootTracker | string {
-    const fates = [...this.#trackers.values()]
-    const byPath = fates.find(({ key }) => `${key.cluster}/${key.node}` === name)
+  #findTracker(name: string): NodeRebootTracker | string {
+    const trackers = [...this.#trackers.values()]
+    const byPath = trackers.find(({ key }) => `${key.cluster}/${key.node}` === name)
     if (byPath !== undefined) return byPath
-    const found = fates.filter(({ key, host }) => key.node === name || host === name)
-    const [only] = found
-    if (only !== undefined && found.length === 1) return only
+    const found = trackers.filter(({ key, host }) => key.node === name || host === name)
+    const [match] = found
+    if (match !== undefined && found.length === 1) return match
     if (found.length > 1) {
       const paths = found.map(({ key }) => `${key.cluster}/${key.node}`).join(' or ')
       return `There are several nodes named ${name}: specify ${paths}.`
     }
-    if (fates.length === 0) return 'No Proxmox node has responded yet.'
-    return `There is no Proxmox node named ${name}. Known nodes: ${fates.map(({ key }) => key.node).join(', ')}.`
+    if (trackers.length === 0) return 'No Proxmox node has responded yet.'
+    return `There is no Proxmox node named ${name}. Known nodes: ${trackers.map(({ key }) => key.node).join(', ')}.`
   }
 
   #checkCluster(cluster: RebootWatchCluster): void {
@@ -90,15 +92,15 @@ export class RebootWatch {
     for (const node of Object.keys(views.views)) {
       const key = { cluster: views.cluster, node }
       const id = JSON.stringify([key.cluster, key.node])
-      const known = this.#trackers.get(id)
-      const fate =
-        known ??
-        new NodeRebootTracker(key, cluster, this.#parts, (left, joined) =>
+      const existing = this.#trackers.get(id)
+      const tracker =
+        existing ??
+        new NodeRebootTracker(key, cluster, this.#deps, (left, joined) =>
           this.#onMembershipChange(cluster, left, joined),
         )
-      this.#trackers.set(id, fate)
-      fate.look(views)
-      if (known === undefined) fate.start()
+      this.#trackers.set(id, tracker)
+      tracker.inspect(views)
+      if (existing === undefined) tracker.start()
     }
   }
 
@@ -106,18 +108,18 @@ export class RebootWatch {
   #onMembershipChange({ watch }: RebootWatchCluster, left: readonly number[], joined: readonly number[]): void {
     const { cluster, views } = watch.views()
     const members = Object.values(views).flatMap(({ status }) => status?.value.members ?? [])
-    const fatesOf = (ids: readonly number[]) => {
+    const findTrackers = (ids: readonly number[]) => {
       const names = new Set(members.filter(({ nodeId }) => ids.includes(nodeId)).map(({ name }) => name))
       return [...this.#trackers.values()].filter(({ key }) => key.cluster === cluster && names.has(key.node))
     }
-    for (const fate of fatesOf(left)) fate.left()
-    for (const fate of fatesOf(joined)) fate.joined()
+    for (const tracker of findTrackers(left)) tracker.left()
+    for (const tracker of findTrackers(joined)) tracker.joined()
   }
 
   async #flushLoop(): Promise<void> {
-    const { clock, tails } = this.#parts
+    const { clock, tails } = this.#deps
     while (!this.#closing.signal.aborted) {
-      await clock.sleep(FLUSH_MS, this.#closing.signal)
+      await clock.sleep(FLUSH_INTERVAL_MS, this.#closing.signal)
       // Write the copied journal lines in batches, so that the engine can commit its own changes in between. Disk
       // failures are ignored here, because the engine reports them.
       while (!this.#closing.signal.aborted && tails.flush().more === true) await clock.sleep(0, this.#closing.signal)
@@ -126,18 +128,18 @@ export class RebootWatch {
 
   async #tickLoop(): Promise<void> {
     while (!this.#closing.signal.aborted) {
-      await this.#parts.clock.sleep(TICK_MS, this.#closing.signal)
+      await this.#deps.clock.sleep(TICK_INTERVAL_MS, this.#closing.signal)
       if (this.#closing.signal.aborted) return
-      for (const fate of this.#trackers.values()) fate.tick()
+      for (const tracker of this.#trackers.values()) tracker.tick()
     }
   }
 }
 
-function noSuchBoot(node: string, known: number, answers: boolean): RebootsAnswer {
+function noSuchBootFailure(node: string, knownCount: number, isResponding: boolean): RebootListResult {
   const sentence =
-    known > 0
-      ? `Only ${known} reboot${known === 1 ? '' : 's'} of ${node} ${known === 1 ? 'has' : 'have'} been recorded.`
-      : answers
+    knownCount > 0
+      ? `Only ${knownCount} reboot${knownCount === 1 ? '' : 's'} of ${node} ${knownCount === 1 ? 'has' : 'have'} been recorded.`
+      : isResponding
         ? `No reboots of ${node} have been recorded yet.`
         : `No reboots of ${node} have been recorded. The node is not responding, so its journal cannot be read.`
   return { ok: false, code: 'no-such-boot', sentence }

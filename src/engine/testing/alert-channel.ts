@@ -1,10 +1,10 @@
 import type { Message, MessageAlert } from '../../core/alerts/message.ts'
 import type { Notifier, ReadBackResult, SendOutcome, SendRequest } from '../../ports/notifier.ts'
 
-type Refused = Extract<SendOutcome, { ok: false }>
+type SendFailure = Extract<SendOutcome, { ok: false }>
 
-export function refusedWith(code: Refused['code'], more: Partial<Refused> = {}): Refused {
-  return { ok: false, code, sentence: `it fails (${code})`, advice: 'later', mayHaveArrived: false, ...more }
+export function fakeSendFailure(code: SendFailure['code'], overrides: Partial<SendFailure> = {}): SendFailure {
+  return { ok: false, code, sentence: `it fails (${code})`, retryAdvice: 'later', mayHaveArrived: false, ...overrides }
 }
 
 /** A fake channel that records its messages and responds as the test specifies. */

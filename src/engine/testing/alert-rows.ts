@@ -9,12 +9,12 @@ import type {
 } from '../../core/alert-catalog/types.ts'
 import { ALERT_SEVERITIES } from '../../core/alert-catalog/types.ts'
 import type { AlertRows, DueTimeLimits, InboxRow, PostedMessage, RecordKind } from '../../ports/alert-store.ts'
-import { find, first, MemoryTable, minimumOf, UndoLog, where } from './alert-tables.ts'
+import { filterRows, findRow, MemoryTable, minOrUndefined, takeRows, UndoLog } from './alert-tables.ts'
 import { withShiftedTimestamps } from './alert-times.ts'
 
 type StoredAlertEvent = AlertEvent & { readonly id: number; readonly of: number }
 type ReceiverEventRow = StoredAlertEvent & { readonly receiver: string }
-type ChannelEventRow = StoredAlertEvent & { readonly channel: string; readonly sentBy?: number }
+type ChannelEventRow = StoredAlertEvent & { readonly channel: string; readonly mergedIntoDeliveryId?: number }
 type TimelineRow = TimelineEntry & { readonly id: number }
 type MessageRow = PostedMessage & { readonly id: number; readonly channel: string }
 type KeyValueRow = { readonly id: number; readonly kind: RecordKind; readonly key: string; readonly value: string }
@@ -35,50 +35,50 @@ export class MemoryAlertRows implements AlertRows {
   readonly deliveryRows = new MemoryTable<Delivery>(this.log)
   readonly delivered = new MemoryTable<ChannelEventRow>(this.log)
   readonly messages = new MemoryTable<MessageRow>(this.log)
-  readonly keptRows = new MemoryTable<KeyValueRow>(this.log)
+  readonly keyValueRows = new MemoryTable<KeyValueRow>(this.log)
 
   inbox(limit: number) {
-    return first(this.inboxRows.all(), limit)
+    return takeRows(this.inboxRows.all(), limit)
   }
 
-  removeInbox(ids: readonly number[]) {
+  removeInboxRows(ids: readonly number[]) {
     for (const id of ids) this.inboxRows.remove(id)
   }
 
   firingIncident(fingerprint: string) {
-    return find(this.incidentRows.all(), (row) => row.fingerprint === fingerprint && row.status === 'firing')
+    return findRow(this.incidentRows.all(), (row) => row.fingerprint === fingerprint && row.status === 'firing')
   }
 
   lastIncident(fingerprint: string) {
-    return where(this.incidentRows.all(), (row) => row.fingerprint === fingerprint).at(-1)
+    return filterRows(this.incidentRows.all(), (row) => row.fingerprint === fingerprint).at(-1)
   }
 
   incidents(ids: readonly number[]) {
-    const wanted = [...new Set(ids)].sort((a, b) => a - b)
-    return wanted.flatMap((id) => this.incidentRows.get(id) ?? [])
+    const sortedIds = [...new Set(ids)].sort((a, b) => a - b)
+    return sortedIds.flatMap((id) => this.incidentRows.get(id) ?? [])
   }
 
   firingIncidents(afterId: number, limit: number) {
-    return first(this.incidentRows.all(), limit, (row) => row.id > afterId && row.status === 'firing')
+    return takeRows(this.incidentRows.all(), limit, (row) => row.id > afterId && row.status === 'firing')
   }
 
-  ownIncidentsAbout({ host, device }: { readonly host?: string; readonly device?: string }) {
-    return where(this.incidentRows.all(), ({ status, source, labels }) => {
+  findWatchdogIncidents({ host, device }: { readonly host?: string; readonly device?: string }) {
+    return filterRows(this.incidentRows.all(), ({ status, source, labels }) => {
       if (status !== 'firing' || source !== 'own') return false
       return (host !== undefined && labels.host === host) || (device !== undefined && labels.device === device)
     })
   }
 
   mutedIncidents(afterId: number, limit: number) {
-    return first(
+    return takeRows(
       this.incidentRows.all(),
       limit,
       ({ id, status, muted }) => id > afterId && status === 'firing' && muted !== undefined,
     )
   }
 
-  remindersDue(nowMs: number, limit: number) {
-    return where(this.incidentRows.all(), (row) => needsReminder(row) && (row.remindAtMs ?? nowMs) <= nowMs)
+  incidentsDueForReminder(nowMs: number, limit: number) {
+    return filterRows(this.incidentRows.all(), (row) => needsReminder(row) && (row.remindAtMs ?? nowMs) <= nowMs)
       .sort((a, b) => (a.remindAtMs ?? 0) - (b.remindAtMs ?? 0) || a.id - b.id)
       .slice(0, limit)
   }
@@ -91,25 +91,25 @@ export class MemoryAlertRows implements AlertRows {
     this.incidentRows.put(incident)
   }
 
-  addTimeline(entries: readonly TimelineEntry[]) {
+  addTimelineEntries(entries: readonly TimelineEntry[]) {
     for (const entry of entries) this.lines.insert(entry)
   }
 
   timeline(incident: number, limit: number) {
-    return where(this.lines.all(), (line) => line.incident === incident)
+    return filterRows(this.lines.all(), (line) => line.incident === incident)
       .slice(-limit)
       .map(({ id: _, ...entry }) => entry)
   }
 
   countInhibitedBy(incident: number) {
-    return where(
+    return filterRows(
       this.incidentRows.all(),
       ({ status, muted }) => status === 'firing' && muted?.by === 'inhibition' && muted.id === incident,
     ).length
   }
 
   silences(nowMs: number) {
-    return where(this.silenceRows.all(), ({ endsMs }) => endsMs >= nowMs)
+    return filterRows(this.silenceRows.all(), ({ endsMs }) => endsMs >= nowMs)
   }
 
   insertSilence(silence: Omit<Silence, 'id'>) {
@@ -121,39 +121,45 @@ export class MemoryAlertRows implements AlertRows {
   }
 
   hold(event: Omit<HeldEvent, 'id'>) {
-    if (!this.knowsEvent(event.receiver, event.key)) this.held.insert(event)
+    if (!this.hasReceiverEvent(event.receiver, event.key)) this.held.insert(event)
   }
 
-  dueHeld(nowMs: number, limit: number) {
+  dueHeldEvents(nowMs: number, limit: number) {
     const groups = new Map<string, HeldEvent[]>()
     for (const event of this.held.all()) {
       const key = JSON.stringify([event.receiver, event.group])
       groups.set(key, [...(groups.get(key) ?? []), event])
     }
-    const due = [...groups.values()].filter((events) => earliestDueMs(events) <= nowMs)
-    due.sort((a, b) => urgency(a) - urgency(b) || earliestDueMs(a) - earliestDueMs(b) || firstId(a) - firstId(b))
+    const dueGroups = [...groups.values()].filter((events) => earliestDueMs(events) <= nowMs)
+    dueGroups.sort(
+      (a, b) => urgencyRank(a) - urgencyRank(b) || earliestDueMs(a) - earliestDueMs(b) || firstId(a) - firstId(b),
+    )
     const found: HeldEvent[] = []
-    for (const events of due) {
+    for (const events of dueGroups) {
       if (found.length > 0 && found.length + events.length > limit) break
       found.push(...events)
     }
     return found.slice(0, limit)
   }
 
-  removeHeld(ids: readonly number[]) {
+  removeHeldEvents(ids: readonly number[]) {
     for (const id of ids) this.held.remove(id)
   }
 
-  knowsEvent(receiver: string, key: string) {
-    const known = (event: { readonly receiver: string; readonly key: string }) =>
+  hasReceiverEvent(receiver: string, key: string) {
+    const existing = (event: { readonly receiver: string; readonly key: string }) =>
       event.key === key && event.receiver === receiver
-    return find(this.held.all(), known) !== undefined || find(this.notificationEventRows.all(), known) !== undefined
+    return (
+      findRow(this.held.all(), existing) !== undefined ||
+      findRow(this.notificationEventRows.all(), existing) !== undefined
+    )
   }
 
   insertNotification(notification: Omit<Notification, 'id'>, events: readonly AlertEvent[]) {
-    const made = this.notifications.insert(notification)
-    for (const event of events) this.notificationEventRows.insert({ ...event, of: made.id, receiver: made.receiver })
-    return made
+    const inserted = this.notifications.insert(notification)
+    for (const event of events)
+      this.notificationEventRows.insert({ ...event, of: inserted.id, receiver: inserted.receiver })
+    return inserted
   }
 
   updateNotification(notification: Notification) {
@@ -165,11 +171,11 @@ export class MemoryAlertRows implements AlertRows {
   }
 
   notificationEvents(id: number) {
-    return where(this.notificationEventRows.all(), ({ of }) => of === id).map(eventOf)
+    return filterRows(this.notificationEventRows.all(), ({ of }) => of === id).map(toAlertEvent)
   }
 
   dueNotifications(nowMs: number, limit: number) {
-    return where(
+    return filterRows(
       this.notifications.all(),
       ({ state, nextStepMs }) => state === 'open' && nextStepMs !== undefined && nextStepMs <= nowMs,
     )
@@ -177,22 +183,22 @@ export class MemoryAlertRows implements AlertRows {
       .slice(0, limit)
   }
 
-  openNotificationsOf(incident: number) {
-    const about = new Set(
-      where(this.notificationEventRows.all(), (event) => event.incident === incident).map(({ of }) => of),
+  listOpenNotifications(incident: number) {
+    const relatedIds = new Set(
+      filterRows(this.notificationEventRows.all(), (event) => event.incident === incident).map(({ of }) => of),
     )
-    return where(this.notifications.all(), ({ id, state }) => state === 'open' && about.has(id))
+    return filterRows(this.notifications.all(), ({ id, state }) => state === 'open' && relatedIds.has(id))
   }
 
   insertDelivery(delivery: Omit<Delivery, 'id'>, events: readonly AlertEvent[]) {
-    const known = new Set(
-      where(this.delivered.all(), ({ channel }) => channel === delivery.channel).map(({ key }) => key),
+    const existing = new Set(
+      filterRows(this.delivered.all(), ({ channel }) => channel === delivery.channel).map(({ key }) => key),
     )
-    const fresh = events.filter(({ key }) => !known.has(key))
-    if (fresh.length === 0) return undefined
-    const made = this.deliveryRows.insert(delivery)
-    for (const event of fresh) this.delivered.insert({ ...event, of: made.id, channel: made.channel })
-    return made
+    const newEvents = events.filter(({ key }) => !existing.has(key))
+    if (newEvents.length === 0) return undefined
+    const inserted = this.deliveryRows.insert(delivery)
+    for (const event of newEvents) this.delivered.insert({ ...event, of: inserted.id, channel: inserted.channel })
+    return inserted
   }
 
   updateDelivery(delivery: Delivery) {
@@ -200,124 +206,135 @@ export class MemoryAlertRows implements AlertRows {
   }
 
   deliveries(ids: readonly number[]) {
-    const wanted = [...new Set(ids)].sort((a, b) => a - b)
-    return wanted.flatMap((id) => this.deliveryRows.get(id) ?? [])
+    const sortedIds = [...new Set(ids)].sort((a, b) => a - b)
+    return sortedIds.flatMap((id) => this.deliveryRows.get(id) ?? [])
   }
 
-  deliveriesOf(notification: number) {
-    return where(this.deliveryRows.all(), (row) => row.notification === notification)
+  listNotificationDeliveries(notification: number) {
+    return filterRows(this.deliveryRows.all(), (row) => row.notification === notification)
   }
 
   deliveryEvents(id: number) {
-    return where(this.delivered.all(), ({ of, sentBy }) => of === id && sentBy === undefined).map(eventOf)
+    return filterRows(
+      this.delivered.all(),
+      ({ of, mergedIntoDeliveryId }) => of === id && mergedIntoDeliveryId === undefined,
+    ).map(toAlertEvent)
   }
 
   nextDelivery(channel: string, nowMs: number) {
     let next: Delivery | undefined
-    for (const row of this.#queued(channel)) {
+    for (const row of this.#queuedDeliveries(channel)) {
       if (row.dueMs <= nowMs && (next === undefined || row.priority < next.priority)) next = row
     }
     return next
   }
 
   nextDeliveryMs(channel: string) {
-    return minimumOf(this.#queued(channel).map(({ dueMs }) => dueMs))
+    return minOrUndefined(this.#queuedDeliveries(channel).map(({ dueMs }) => dueMs))
   }
 
-  requeueSending(nowMs: number) {
-    const sending = where(this.deliveryRows.all(), ({ state }) => state === 'sending')
+  requeueInFlightDeliveries(nowMs: number) {
+    const sending = filterRows(this.deliveryRows.all(), ({ state }) => state === 'sending')
     for (const row of sending) this.deliveryRows.put({ ...row, state: 'queued', dueMs: nowMs })
     return sending.length
   }
 
-  queuedAbout(channel: string, incidents: readonly number[], except: number, limit: number) {
-    const about = new Set(
-      where(this.delivered.all(), ({ incident, sentBy }) => sentBy === undefined && incidents.includes(incident)).map(
-        ({ of }) => of,
-      ),
+  queuedDeliveriesForIncidents(channel: string, incidents: readonly number[], excludedId: number, limit: number) {
+    const relatedIds = new Set(
+      filterRows(
+        this.delivered.all(),
+        ({ incident, mergedIntoDeliveryId }) => mergedIntoDeliveryId === undefined && incidents.includes(incident),
+      ).map(({ of }) => of),
     )
-    return this.#queued(channel)
-      .filter(({ id }) => id !== except && about.has(id))
+    return this.#queuedDeliveries(channel)
+      .filter(({ id }) => id !== excludedId && relatedIds.has(id))
       .slice(0, limit)
   }
 
-  removeDeliveryEvents(delivery: number, incidents: readonly number[], into = 0) {
-    for (const event of where(this.delivered.all(), ({ incident }) => incidents.includes(incident))) {
-      const own = event.of === delivery && event.sentBy === undefined
-      if (own || event.sentBy === delivery) this.delivered.put({ ...event, sentBy: into })
+  removeDeliveryEvents(delivery: number, incidents: readonly number[], targetDelivery = 0) {
+    for (const event of filterRows(this.delivered.all(), ({ incident }) => incidents.includes(incident))) {
+      const belongsToDelivery = event.of === delivery && event.mergedIntoDeliveryId === undefined
+      if (belongsToDelivery || event.mergedIntoDeliveryId === delivery)
+        this.delivered.put({ ...event, mergedIntoDeliveryId: targetDelivery })
     }
     return this.deliveryEvents(delivery).length
   }
 
   expiredDeliveries(nowMs: number, limit: number) {
-    return where(this.deliveryRows.all(), ({ state, expiresMs }) => state === 'queued' && expiresMs <= nowMs)
+    return filterRows(this.deliveryRows.all(), ({ state, expiresMs }) => state === 'queued' && expiresMs <= nowMs)
       .sort((a, b) => a.expiresMs - b.expiresMs || a.id - b.id)
       .slice(0, limit)
   }
 
-  keyOn(channel: string, key: string) {
-    const event = find(this.delivered.all(), (each) => each.key === key && each.channel === channel)
+  getChannelDeliveryState(channel: string, key: string) {
+    const event = findRow(this.delivered.all(), (row) => row.key === key && row.channel === channel)
     if (event === undefined) return undefined
-    return event.sentBy === 0 ? 'dropped' : this.deliveryRows.get(event.sentBy ?? event.of)?.state
+    return event.mergedIntoDeliveryId === 0
+      ? 'dropped'
+      : this.deliveryRows.get(event.mergedIntoDeliveryId ?? event.of)?.state
   }
 
-  keyState(key: string) {
-    const states = where(this.delivered.all(), (event) => event.key === key).map(
-      ({ of, sentBy }) => this.deliveryRows.get(sentBy ?? of)?.state,
+  getEventDeliveryState(key: string) {
+    const states = filterRows(this.delivered.all(), (event) => event.key === key).map(
+      ({ of, mergedIntoDeliveryId }) => this.deliveryRows.get(mergedIntoDeliveryId ?? of)?.state,
     )
     if (states.includes('delivered')) return 'delivered'
     if (states.includes('queued') || states.includes('sending')) return 'held'
-    const waits =
-      find(this.held.all(), (event) => event.key === key) !== undefined ||
-      find(
+    const isPending =
+      findRow(this.held.all(), (event) => event.key === key) !== undefined ||
+      findRow(
         this.notificationEventRows.all(),
         (event) => event.key === key && this.notifications.get(event.of)?.state === 'open',
       ) !== undefined
-    return waits ? 'held' : 'unknown'
+    return isPending ? 'held' : 'unknown'
   }
 
-  messageOf(channel: string, incident: number) {
-    const found = where(this.messages.all(), (row) => row.channel === channel && row.incidents.includes(incident))
+  findPostedMessage(channel: string, incident: number) {
+    const found = filterRows(this.messages.all(), (row) => row.channel === channel && row.incidents.includes(incident))
     const last = found.at(-1)
     return last === undefined ? undefined : { ref: last.ref, incidents: last.incidents }
   }
 
   putMessage(channel: string, ref: string, incidents: readonly number[]) {
-    const known = find(this.messages.all(), (row) => row.channel === channel && row.ref === ref)
-    if (known === undefined) this.messages.insert({ channel, ref, incidents: [...new Set(incidents)] })
-    else this.messages.put({ ...known, incidents: [...new Set(incidents)] })
+    const existing = findRow(this.messages.all(), (row) => row.channel === channel && row.ref === ref)
+    if (existing === undefined) this.messages.insert({ channel, ref, incidents: [...new Set(incidents)] })
+    else this.messages.put({ ...existing, incidents: [...new Set(incidents)] })
   }
 
-  forgetMessage(channel: string, ref: string) {
-    const known = find(this.messages.all(), (row) => row.channel === channel && row.ref === ref)
-    if (known !== undefined) this.messages.remove(known.id)
+  removeMessage(channel: string, ref: string) {
+    const existing = findRow(this.messages.all(), (row) => row.channel === channel && row.ref === ref)
+    if (existing !== undefined) this.messages.remove(existing.id)
   }
 
   keep(kind: RecordKind, key: string, value: unknown) {
     const text = JSON.stringify(value)
-    const known = find(this.keptRows.all(), (row) => row.kind === kind && row.key === key)
-    if (known === undefined) this.keptRows.insert({ kind, key, value: text })
-    else this.keptRows.put({ ...known, value: text })
+    const existing = findRow(this.keyValueRows.all(), (row) => row.kind === kind && row.key === key)
+    if (existing === undefined) this.keyValueRows.insert({ kind, key, value: text })
+    else this.keyValueRows.put({ ...existing, value: text })
   }
 
   kept(kind: RecordKind) {
-    return where(this.keptRows.all(), (row) => row.kind === kind).map(
+    return filterRows(this.keyValueRows.all(), (row) => row.kind === kind).map(
       ({ key, value }) => [key, JSON.parse(value)] as const,
     )
   }
 
   forget(kind: RecordKind, key: string) {
-    const known = find(this.keptRows.all(), (row) => row.kind === kind && row.key === key)
-    if (known !== undefined) this.keptRows.remove(known.id)
+    const existing = findRow(this.keyValueRows.all(), (row) => row.kind === kind && row.key === key)
+    if (existing !== undefined) this.keyValueRows.remove(existing.id)
   }
 
   nextDueMs(nowMs: number) {
-    return minimumOf([
-      ...where(this.held.all()).map(({ dueMs }) => dueMs),
-      ...where(this.notifications.all(), ({ state }) => state === 'open').flatMap(({ nextStepMs }) => nextStepMs ?? []),
-      ...where(this.incidentRows.all(), needsReminder).flatMap(({ remindAtMs }) => remindAtMs ?? []),
-      ...where(this.silenceRows.all()).flatMap(({ startsMs, endsMs }) => [startsMs, endsMs].filter((at) => at > nowMs)),
-      ...where(this.deliveryRows.all(), ({ state }) => state === 'queued').map(({ expiresMs }) => expiresMs),
+    return minOrUndefined([
+      ...filterRows(this.held.all()).map(({ dueMs }) => dueMs),
+      ...filterRows(this.notifications.all(), ({ state }) => state === 'open').flatMap(
+        ({ nextStepMs }) => nextStepMs ?? [],
+      ),
+      ...filterRows(this.incidentRows.all(), needsReminder).flatMap(({ remindAtMs }) => remindAtMs ?? []),
+      ...filterRows(this.silenceRows.all()).flatMap(({ startsMs, endsMs }) =>
+        [startsMs, endsMs].filter((at) => at > nowMs),
+      ),
+      ...filterRows(this.deliveryRows.all(), ({ state }) => state === 'queued').map(({ expiresMs }) => expiresMs),
     ])
   }
 
@@ -327,7 +344,7 @@ export class MemoryAlertRows implements AlertRows {
    */
   shiftTimes(sinceMs: number, byMs: number) {
     const shift = <Row extends { readonly id: number }>(table: MemoryTable<Row>) => {
-      for (const row of where(table.all())) table.put(withShiftedTimestamps(row, sinceMs, byMs))
+      for (const row of filterRows(table.all())) table.put(withShiftedTimestamps(row, sinceMs, byMs))
     }
     shift(this.inboxRows)
     shift(this.incidentRows)
@@ -340,24 +357,24 @@ export class MemoryAlertRows implements AlertRows {
     shift(this.delivered)
   }
 
-  clampDue(nowMs: number, max: DueTimeLimits) {
+  clampDueTimes(nowMs: number, max: DueTimeLimits) {
     const clamp = (dueMs: number, maxAheadMs: number) => (dueMs > nowMs + maxAheadMs ? nowMs : dueMs)
-    for (const row of where(this.held.all())) {
+    for (const row of filterRows(this.held.all())) {
       this.held.put({ ...row, dueMs: clamp(row.dueMs, row.why === 'quiet-hours' ? max.quietMs : max.heldMs) })
     }
-    for (const row of where(this.deliveryRows.all(), ({ state }) => state === 'queued')) {
+    for (const row of filterRows(this.deliveryRows.all(), ({ state }) => state === 'queued')) {
       this.deliveryRows.put({ ...row, dueMs: clamp(row.dueMs, max.deliveryMs) })
     }
-    for (const row of where(this.notifications.all(), ({ nextStepMs }) => nextStepMs !== undefined)) {
+    for (const row of filterRows(this.notifications.all(), ({ nextStepMs }) => nextStepMs !== undefined)) {
       this.notifications.put({ ...row, nextStepMs: clamp(row.nextStepMs ?? 0, max.stepMs) })
     }
-    for (const row of where(this.incidentRows.all(), ({ remindAtMs }) => remindAtMs !== undefined)) {
+    for (const row of filterRows(this.incidentRows.all(), ({ remindAtMs }) => remindAtMs !== undefined)) {
       this.incidentRows.put({ ...row, remindAtMs: clamp(row.remindAtMs ?? 0, max.reminderMs) })
     }
   }
 
-  #queued(channel: string): Delivery[] {
-    return where(this.deliveryRows.all(), (row) => row.state === 'queued' && row.channel === channel)
+  #queuedDeliveries(channel: string): Delivery[] {
+    return filterRows(this.deliveryRows.all(), (row) => row.state === 'queued' && row.channel === channel)
   }
 }
 
@@ -365,11 +382,11 @@ function needsReminder({ status, told, acknowledged, muted, remindAtMs }: Incide
   return status === 'firing' && told && acknowledged === undefined && muted === undefined && remindAtMs !== undefined
 }
 
-function eventOf({ incident, kind, atMs, key }: StoredAlertEvent): AlertEvent {
+function toAlertEvent({ incident, kind, atMs, key }: StoredAlertEvent): AlertEvent {
   return { incident, kind, atMs, key }
 }
 
-function urgency(events: readonly HeldEvent[]): number {
+function urgencyRank(events: readonly HeldEvent[]): number {
   return Math.min(...events.map(({ severity }) => -ALERT_SEVERITIES.indexOf(severity)))
 }
 

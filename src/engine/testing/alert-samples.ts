@@ -1,47 +1,50 @@
 import { DEFAULT_ALERT_POLICY, DEFAULT_RECEIVER } from '../../config/testing/defaults.ts'
 import type { AlertUpdate, Incident, Labels } from '../../core/alert-catalog/types.ts'
-import { fingerprintOf } from '../../core/alerts/fingerprint.ts'
+import { computeFingerprint } from '../../core/alerts/fingerprint.ts'
 import type { AlertPolicy, ChannelPolicy, ReceiverPolicy } from '../../core/alerts/policy.ts'
 
 export const MINUTE = 60_000
 export const HOUR = 60 * MINUTE
 
 /** Builds an incoming alert. By default it is one of the watchdog's own, firing and critical. */
-export function alertUpdate(name: string, more: Partial<AlertUpdate> & { readonly labels?: Labels } = {}): AlertUpdate {
-  const labels = { alertname: name, ...more.labels }
+export function alertUpdate(
+  name: string,
+  overrides: Partial<AlertUpdate> & { readonly labels?: Labels } = {},
+): AlertUpdate {
+  const labels = { alertname: name, ...overrides.labels }
   return {
     kind: 'alert',
     source: 'own',
     status: 'firing',
-    fingerprint: fingerprintOf(labels),
+    fingerprint: computeFingerprint(labels),
     annotations: { summary: `${name} fires` },
     severity: 'critical',
     startsMs: 1_000,
-    ...more,
+    ...overrides,
     labels,
   }
 }
 
-export function incidentOf(update: AlertUpdate, more: Partial<Incident> = {}): Incident {
+export function buildIncident(update: AlertUpdate, overrides: Partial<Incident> = {}): Incident {
   const { kind: _, ...rest } = update
-  return { ...rest, id: 1, updatedMs: 0, told: true, ...more }
+  return { ...rest, id: 1, updatedMs: 0, told: true, ...overrides }
 }
 
-export function channelPolicy(name: string, more: Partial<ChannelPolicy> = {}): ChannelPolicy {
-  return { name, type: 'fake', local: false, loops: false, rate: { burst: 100, refillMs: 10 }, ...more }
+export function channelPolicy(name: string, overrides: Partial<ChannelPolicy> = {}): ChannelPolicy {
+  return { name, type: 'fake', local: false, loopsBack: false, rate: { burst: 100, refillMs: 10 }, ...overrides }
 }
 
-export function receiverPolicy(name: string, more: Partial<ReceiverPolicy> = {}): ReceiverPolicy {
+export function receiverPolicy(name: string, overrides: Partial<ReceiverPolicy> = {}): ReceiverPolicy {
   return {
     ...DEFAULT_RECEIVER,
     name,
     chain: [['chat']],
-    ...more,
+    ...overrides,
   }
 }
 
 /** Builds a policy that by default has one channel, one receiver and no delays. */
-export function alertPolicy(more: Partial<AlertPolicy> = {}): AlertPolicy {
+export function alertPolicy(overrides: Partial<AlertPolicy> = {}): AlertPolicy {
   return {
     ...DEFAULT_ALERT_POLICY,
     channels: [channelPolicy('chat')],
@@ -51,6 +54,6 @@ export function alertPolicy(more: Partial<AlertPolicy> = {}): AlertPolicy {
     groupWaitMs: 0,
     groupBy: ['alertname'],
     remindEveryMs: 0,
-    ...more,
+    ...overrides,
   }
 }

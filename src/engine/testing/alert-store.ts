@@ -24,8 +24,8 @@ export class MemoryAlertStore implements AlertStore {
   async accept(incoming: readonly InboxItem[], receivedMs: number): Promise<CommitOutcome> {
     await Promise.resolve()
     if (incoming.length === 0) return { ok: true }
-    const done = this.transact(() => void this.rows.inboxRows.insert({ receivedMs, incoming }))
-    return done.ok ? { ok: true } : done
+    const result = this.transact(() => void this.rows.inboxRows.insert({ receivedMs, incoming }))
+    return result.ok ? { ok: true } : result
   }
 
   transact<T>(work: (rows: AlertRows) => T): TransactionResult<T> {
@@ -57,15 +57,15 @@ export class MemoryAlertStore implements AlertStore {
 
   listDeliveries(query: DeliveryQuery): readonly Delivery[] {
     const { states, channel, incident, limit, beforeId = Number.MAX_SAFE_INTEGER } = query
-    const about = new Set<number>()
-    for (const event of this.rows.delivered.all()) if (event.incident === incident) about.add(event.of)
+    const relatedIds = new Set<number>()
+    for (const event of this.rows.delivered.all()) if (event.incident === incident) relatedIds.add(event.of)
     return [...this.rows.deliveryRows.all()]
       .filter(
         (row) =>
           row.id < beforeId &&
           (states === undefined || states.includes(row.state)) &&
           (channel === undefined || row.channel === channel) &&
-          (incident === undefined || about.has(row.id)),
+          (incident === undefined || relatedIds.has(row.id)),
       )
       .reverse()
       .slice(0, limit)
@@ -88,22 +88,22 @@ export class MemoryAlertStore implements AlertStore {
     return [...this.rows.inboxRows.all()].length
   }
 
-  oldestWaiting(): OldestPendingTimes {
+  oldestPendingTimes(): OldestPendingTimes {
     const deliveries = [...this.rows.deliveryRows.all()]
-    const taken = new Set(
+    const deliveredIds = new Set(
       deliveries
         .filter(({ state }) => state === 'delivered' || state === 'merged')
         .map(({ notification }) => notification),
     )
-    const critical = deliveries.find(
+    const criticalDelivery = deliveries.find(
       ({ state, severity, notification }) =>
         (state === 'queued' || state === 'sending') &&
         (severity === 'critical' || severity === 'emergency') &&
-        !taken.has(notification),
+        !deliveredIds.has(notification),
     )
     const [first] = this.rows.inboxRows.all()
     return {
-      criticalMs: critical?.createdMs,
+      criticalMs: criticalDelivery?.createdMs,
       inboxMs: first?.receivedMs,
     }
   }

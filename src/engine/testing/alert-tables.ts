@@ -39,9 +39,9 @@ export class MemoryTable<Row extends { readonly id: number }> {
 
   insert(row: Omit<Row, 'id'>): Row {
     this.#lastId += 1
-    const made = { ...row, id: this.#lastId } as Row
-    this.put(made)
-    return made
+    const inserted = { ...row, id: this.#lastId } as Row
+    this.put(inserted)
+    return inserted
   }
 
   put(row: Row): void {
@@ -61,31 +61,31 @@ export class MemoryTable<Row extends { readonly id: number }> {
       // The rows are sorted again, because all lists are in ID order.
       const rows = [...this.#rows, [id, before] as const].sort(([a], [b]) => a - b)
       this.#rows.clear()
-      for (const [each, row] of rows) this.#rows.set(each, row)
+      for (const [rowId, row] of rows) this.#rows.set(rowId, row)
     })
   }
 }
 
-export function minimumOf(numbers: readonly number[]): number | undefined {
+export function minOrUndefined(numbers: readonly number[]): number | undefined {
   return numbers.length === 0 ? undefined : numbers.reduce((a, b) => Math.min(a, b))
 }
 
-export function find<T>(rows: Iterable<T>, is: (row: T) => boolean): T | undefined {
-  for (const row of rows) if (is(row)) return row
+export function findRow<T>(rows: Iterable<T>, predicate: (row: T) => boolean): T | undefined {
+  for (const row of rows) if (predicate(row)) return row
   return undefined
 }
 
-export function where<T>(rows: Iterable<T>, is: (row: T) => boolean = () => true): T[] {
+export function filterRows<T>(rows: Iterable<T>, predicate: (row: T) => boolean = () => true): T[] {
   const found: T[] = []
-  for (const row of rows) if (is(row)) found.push(row)
+  for (const row of rows) if (predicate(row)) found.push(row)
   return found
 }
 
-export function first<T>(rows: Iterable<T>, limit: number, is: (row: T) => boolean = () => true): T[] {
+export function takeRows<T>(rows: Iterable<T>, limit: number, predicate: (row: T) => boolean = () => true): T[] {
   const found: T[] = []
   for (const row of rows) {
     if (found.length >= limit) break
-    if (is(row)) found.push(row)
+    if (predicate(row)) found.push(row)
   }
   return found
 }

@@ -3,15 +3,15 @@
  * are left unchanged.
  */
 export function withShiftedTimestamps<Row extends object>(row: Row, sinceMs: number, byMs: number): Row {
-  const foreign = 'source' in row && !['own', 'deadman', 'drill', 'test'].includes(String(row.source))
-  const moved = Object.fromEntries(
+  const isExternal = 'source' in row && !['own', 'deadman', 'drill', 'test'].includes(String(row.source))
+  const shiftedRow = Object.fromEntries(
     Object.entries(row).map(([name, value]) => {
       if (typeof value === 'object' && value !== null && (name === 'muted' || name === 'acknowledged')) {
         return [name, withShiftedTimestamps(value, sinceMs, byMs)]
       }
-      const ours = name.endsWith('Ms') && !(foreign && (name === 'startsMs' || name === 'endsMs'))
-      return [name, ours && typeof value === 'number' && value >= sinceMs ? value + byMs : value]
+      const isLocalTimestamp = name.endsWith('Ms') && !(isExternal && (name === 'startsMs' || name === 'endsMs'))
+      return [name, isLocalTimestamp && typeof value === 'number' && value >= sinceMs ? value + byMs : value]
     }),
   )
-  return moved as Row
+  return shiftedRow as Row
 }

@@ -13,15 +13,15 @@ export class FakeNode {
   readonly name: string
   readonly #clock: Clock
   readonly boots: Boot[] = []
-  #count = 0
+  #bootCount = 0
   /** The offset of the node's clock from the true time. */
-  errorMs = 0
+  clockOffsetMs = 0
   /**
-   * Whether the node's status includes its boot ID. `drawsBorders` controls whether the journal has a separator line
+   * Whether the node's status includes its boot ID. `emitsRebootMarkers` controls whether the journal has a separator line
    * between boots.
    */
   reportsBootId = true
-  drawsBorders = true
+  emitsRebootMarkers = true
   kernel = '6.14.8-2-pve'
   haActive = false
   refusal: Extract<ApiOutcome<never>, { ok: false }> | undefined
@@ -41,63 +41,63 @@ export class FakeNode {
     return this.boots.at(-1) as Boot
   }
 
-  boot(words: readonly string[] = []): void {
-    this.#count += 1
-    const id = this.#count.toString(16).padStart(32, '0')
+  boot(kernelMessages: readonly string[] = []): void {
+    this.#bootCount += 1
+    const id = this.#bootCount.toString(16).padStart(32, '0')
     this.boots.push({ id, startMs: this.#nowMs, lines: [] })
     this.say('kernel', `Linux version ${this.kernel} (build@proxmox) #1 SMP PREEMPT_DYNAMIC`)
-    for (const text of words) this.say('kernel', text)
+    for (const text of kernelMessages) this.say('kernel', text)
   }
 
-  say(who: string, text: string): void {
-    const at = new Date(this.#nowMs + this.errorMs)
+  say(identifier: string, text: string): void {
+    const at = new Date(this.#nowMs + this.clockOffsetMs)
     const day = `${MONTHS[at.getUTCMonth()]} ${String(at.getUTCDate()).padStart(2, ' ')}`
     const time = `${twoDigits(at.getUTCHours())}:${twoDigits(at.getUTCMinutes())}:${twoDigits(at.getUTCSeconds())}`
-    this.present.lines.push({ atMs: at.getTime(), text: `${day} ${time} ${this.name} ${who}: ${text}` })
+    this.present.lines.push({ atMs: at.getTime(), text: `${day} ${time} ${this.name} ${identifier}: ${text}` })
   }
 
   /** Simulates a power cut, in which the last half minute of the journal never reaches the disk. */
   cutPower(unsyncedMs = 30_000): void {
-    const kept = this.#nowMs + this.errorMs - unsyncedMs
-    this.present.lines = this.present.lines.filter(({ atMs }) => atMs <= kept)
+    const syncedUntilMs = this.#nowMs + this.clockOffsetMs - unsyncedMs
+    this.present.lines = this.present.lines.filter(({ atMs }) => atMs <= syncedUntilMs)
   }
 
   journal(query: JournalQuery): ApiOutcome<JournalExcerpt> {
     this.asked.push(query)
     if (this.refusal !== undefined) return this.refusal
-    const all = this.boots.flatMap((boot) => boot.lines.map((line, index) => ({ ...line, boot, index })))
+    const allLines = this.boots.flatMap((boot) => boot.lines.map((line, index) => ({ ...line, boot, index })))
     const { sinceS, untilS, startCursor, lastEntries, maxBytes = Number.POSITIVE_INFINITY } = query
-    const from = startCursor === undefined ? 0 : all.findIndex((line) => cursorOf(line) === startCursor) + 1
-    const ranged = all
+    const from = startCursor === undefined ? 0 : allLines.findIndex((line) => formatCursor(line) === startCursor) + 1
+    const linesInRange = allLines
       .slice(from)
       .filter(
         ({ atMs }) => (sinceS === undefined || atMs >= sinceS * 1000) && (untilS === undefined || atMs < untilS * 1000),
       )
-    let taken = lastEntries === undefined ? ranged : ranged.slice(-lastEntries)
-    let bytes = taken.reduce((sum, { text }) => sum + text.length, 0)
+    let selectedLines = lastEntries === undefined ? linesInRange : linesInRange.slice(-lastEntries)
+    let bytes = selectedLines.reduce((sum, { text }) => sum + text.length, 0)
     while (bytes > maxBytes) {
-      bytes -= taken[0]?.text.length ?? 0
-      taken = taken.slice(1)
+      bytes -= selectedLines[0]?.text.length ?? 0
+      selectedLines = selectedLines.slice(1)
     }
-    const lines = taken.flatMap(({ text, boot }, index) => {
-      const isOther = index > 0 && taken[index - 1]?.boot !== boot
-      return isOther && this.drawsBorders ? ['-- Reboot --', text] : [text]
+    const lines = selectedLines.flatMap(({ text, boot }, index) => {
+      const isNewBoot = index > 0 && selectedLines[index - 1]?.boot !== boot
+      return isNewBoot && this.emitsRebootMarkers ? ['-- Reboot --', text] : [text]
     })
-    const end = taken.at(-1)
+    const lastLine = selectedLines.at(-1)
     return {
       ok: true,
       value: {
         lines,
-        truncated: taken.length < ranged.length,
-        ...(end === undefined ? {} : { endCursor: cursorOf(end), bootId: end.boot.id }),
+        truncated: selectedLines.length < linesInRange.length,
+        ...(lastLine === undefined ? {} : { endCursor: formatCursor(lastLine), bootId: lastLine.boot.id }),
       },
     }
   }
 
-  view(haOf: readonly FakeNode[]): NodeView {
+  view(clusterNodes: readonly FakeNode[]): NodeView {
     const at = this.#clock.now()
     const { present, reportsBootId, kernel } = this
-    const lrms = haOf.map(({ name, haActive }): HaStatus['lrms'][number] => ({
+    const lrms = clusterNodes.map(({ name, haActive }): HaStatus['lrms'][number] => ({
       node: name,
       timestampS: 0,
       state: haActive ? 'active' : 'idle',
@@ -113,7 +113,7 @@ export class FakeNode {
         at,
         value: {
           quorate: true,
-          members: haOf.map(({ name }, index) => ({
+          members: clusterNodes.map(({ name }, index) => ({
             name,
             nodeId: index + 1,
             online: true,
@@ -127,7 +127,7 @@ export class FakeNode {
           uptimeS: Math.floor((at.wallMs - present.startMs) / 1000),
           ...(reportsBootId ? { bootId: present.id } : {}),
           kernel: `Linux ${kernel} #1 SMP PREEMPT_DYNAMIC`,
-          clockS: (at.wallMs + this.errorMs) / 1000,
+          clockS: (at.wallMs + this.clockOffsetMs) / 1000,
           clockOursS: at.wallMs / 1000,
           pveVersion: 'pve-manager/9.2.11',
           loads: [],
@@ -144,14 +144,14 @@ export class FakeNode {
   }
 }
 
-function cursorOf({ boot, index }: { readonly boot: Boot; readonly index: number }): string {
+function formatCursor({ boot, index }: { readonly boot: Boot; readonly index: number }): string {
   return `s=0;i=${index.toString(16)};b=${boot.id};m=${index.toString(16)}`
 }
 
 const NOT_SUPPORTED = { ok: false, code: 'not-supported', sentence: 'Not in this fake.' } as const
 
 /** A cluster of fake nodes. As in the real poller, the last reported status of an unreachable node is retained. */
-export class FakeWatch implements ClusterWatch {
+export class FakeClusterWatch implements ClusterWatch {
   readonly cluster: string
   readonly nodes: readonly FakeNode[]
   readonly unreachableNodes = new Set<string>()
@@ -170,9 +170,9 @@ export class FakeWatch implements ClusterWatch {
 
   /** Simulates one poll. */
   poll(): void {
-    const there = this.nodes.filter(({ name }) => !this.unreachableNodes.has(name))
-    const fresh = Object.fromEntries(there.map((node) => [node.name, node.view(this.nodes)]))
-    this.#views = { ...this.#views, views: { ...this.#views.views, ...fresh } }
+    const reachableNodes = this.nodes.filter(({ name }) => !this.unreachableNodes.has(name))
+    const freshViews = Object.fromEntries(reachableNodes.map((node) => [node.name, node.view(this.nodes)]))
+    this.#views = { ...this.#views, views: { ...this.#views.views, ...freshViews } }
     for (const listener of this.#listeners) listener()
   }
 
@@ -199,7 +199,7 @@ export class FakeWatch implements ClusterWatch {
   history = async () => NOT_SUPPORTED
   permissions = async () => NOT_SUPPORTED
   wakeAddress = async () => NOT_SUPPORTED
-  mobility = async () => NOT_SUPPORTED
-  lookAtGuest = async () => NOT_SUPPORTED
+  migrationConstraints = async () => NOT_SUPPORTED
+  inspectGuest = async () => NOT_SUPPORTED
   close = async () => undefined
 }

@@ -24,8 +24,8 @@ export class FakeJournal implements Journal {
   /** The alerts that were added to the inbox, grouped by commit. */
   readonly announced: (readonly InboxItem[])[] = []
 
-  constructor(diary: CallLog) {
-    this.#callLog = diary
+  constructor(callLog: CallLog) {
+    this.#callLog = callLog
   }
 
   load() {
@@ -50,30 +50,30 @@ export class FakeJournal implements Journal {
 }
 
 export class FakeBreadcrumbs implements Breadcrumbs {
-  readonly #diary: CallLog
+  readonly #calls: CallLog
   putResult: () => CommitOutcome = () => ({ ok: true })
   removeResult: () => CommitOutcome = () => ({ ok: true })
   readonly files = new Map<string, Breadcrumb>()
 
-  constructor(diary: CallLog) {
-    this.#diary = diary
+  constructor(callLog: CallLog) {
+    this.#calls = callLog
   }
 
   put(breadcrumb: Breadcrumb): CommitOutcome {
     const outcome = this.putResult()
-    this.#diary.push(outcome.ok ? 'breadcrumb put' : 'breadcrumb failed')
+    this.#calls.push(outcome.ok ? 'breadcrumb put' : 'breadcrumb failed')
     if (outcome.ok) this.files.set(breadcrumb.operation, breadcrumb)
     return outcome
   }
 
   remove(operation: string): CommitOutcome {
     const outcome = this.removeResult()
-    if (outcome.ok && this.files.delete(operation)) this.#diary.push('breadcrumb removed')
+    if (outcome.ok && this.files.delete(operation)) this.#calls.push('breadcrumb removed')
     return outcome
   }
 
   list() {
-    return { marks: [...this.files.values()], unreadable: [] }
+    return { breadcrumbs: [...this.files.values()], unreadable: [] }
   }
 }
 
@@ -81,15 +81,15 @@ export class FakeBreadcrumbs implements Breadcrumbs {
 export class FakeDevice implements PowerDevice {
   readonly name = 'strip'
   readonly driver = 'fake'
-  readonly #diary: CallLog
+  readonly #calls: CallLog
   state: 'on' | 'off' = 'on'
   /** The send deadline that was passed with the last power-off command. */
   lastPowerOffDeadlineMs: number | undefined
   /** A hook that runs before each call. It may wait, throw, or return a result in place of the device. */
   before: (call: string, signal: AbortSignal) => Promise<DeviceOutcome<never> | undefined> = async () => undefined
 
-  constructor(diary: CallLog) {
-    this.#diary = diary
+  constructor(callLog: CallLog) {
+    this.#calls = callLog
   }
 
   identify(signal: AbortSignal): Promise<DeviceOutcome<DeviceIdentity>> {
@@ -122,7 +122,7 @@ export class FakeDevice implements PowerDevice {
   }
 
   async close(): Promise<void> {
-    this.#diary.push('device closed')
+    this.#calls.push('device closed')
   }
 
   #reading(): OutletReading {
@@ -137,15 +137,15 @@ export class FakeDevice implements PowerDevice {
   }
 
   async #call<T>(call: string, signal: AbortSignal, value: () => T): Promise<DeviceOutcome<T>> {
-    this.#diary.push(call)
-    const instead = await this.before(call, signal)
-    return instead ?? { ok: true, value: value() }
+    this.#calls.push(call)
+    const overrideResult = await this.before(call, signal)
+    return overrideResult ?? { ok: true, value: value() }
   }
 }
 
 export const ABORTED: DeviceOutcome<never> = {
   ok: false,
-  error: { code: 'aborted', sentence: 'given up', mayHaveLanded: false },
+  error: { code: 'aborted', sentence: 'given up', mayHaveTakenEffect: false },
 }
 
 /** Resolves with an `aborted` failure when the signal aborts. */
@@ -189,10 +189,10 @@ export class FakeProber implements HostProber {
   async ask(round: number, _deadlineMs: number, _signal: AbortSignal, hosts?: readonly string[]): Promise<Evidence[]> {
     this.asked += 1
     const names = hosts ?? ['pve1', 'reference:gateway']
-    return names.map((host) => this.#answer(host, round, this.alive || host !== 'pve1'))
+    return names.map((host) => this.#buildEvidence(host, round, this.alive || host !== 'pve1'))
   }
 
-  #answer(host: string, round: number, alive: boolean): Evidence {
+  #buildEvidence(host: string, round: number, alive: boolean): Evidence {
     const at = this.#clock.now()
     const says = alive ? ('life' as const) : ('silence' as const)
     const proves = alive ? ('kernel' as const) : ('none' as const)

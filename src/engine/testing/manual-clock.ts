@@ -1,5 +1,5 @@
 import { setImmediate } from 'node:timers/promises'
-import type { At } from '../../core/time.ts'
+import type { Instant } from '../../core/time.ts'
 import type { Clock } from '../../ports/clock.ts'
 
 type Sleeper = { readonly dueMs: number; readonly wake: () => void }
@@ -10,7 +10,7 @@ export class ManualClock implements Clock {
   #monoMs = 1_000_000
   #sleepers: Sleeper[] = []
 
-  now(): At {
+  now(): Instant {
     return { wallMs: 1.7e12 + this.#monoMs, bootId: 'boot', monoMs: this.#monoMs }
   }
 
@@ -19,11 +19,11 @@ export class ManualClock implements Clock {
     return new Promise((resolve) => {
       const sleeper = { dueMs: this.#monoMs + ms, wake: resolve }
       this.#sleepers.push(sleeper)
-      const end = () => {
-        this.#sleepers = this.#sleepers.filter((each) => each !== sleeper)
+      const onAbort = () => {
+        this.#sleepers = this.#sleepers.filter((candidate) => candidate !== sleeper)
         resolve()
       }
-      signal?.addEventListener('abort', end, { once: true })
+      signal?.addEventListener('abort', onAbort, { once: true })
     })
   }
 
@@ -33,11 +33,11 @@ export class ManualClock implements Clock {
     await this.settle()
     for (;;) {
       const next = this.#sleepers.reduce<Sleeper | undefined>(
-        (soonest, each) => (soonest === undefined || each.dueMs < soonest.dueMs ? each : soonest),
+        (soonest, candidate) => (soonest === undefined || candidate.dueMs < soonest.dueMs ? candidate : soonest),
         undefined,
       )
       if (next === undefined || next.dueMs > endMs) break
-      this.#sleepers = this.#sleepers.filter((each) => each !== next)
+      this.#sleepers = this.#sleepers.filter((candidate) => candidate !== next)
       this.#monoMs = Math.max(this.#monoMs, next.dueMs)
       next.wake()
       await this.settle()

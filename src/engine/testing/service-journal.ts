@@ -1,5 +1,10 @@
 import { EMPTY_SNAPSHOT } from '../../core/state/initial.ts'
-import { type DurableName, mapDurable, type ServiceChange, type Snapshot } from '../../core/state/types.ts'
+import {
+  type DurableCollectionName,
+  mapDurableCollections,
+  type ServiceChange,
+  type Snapshot,
+} from '../../core/state/types.ts'
 import type { ServiceJournal } from '../../ports/journal.ts'
 
 /** Keeps a service's rows in memory, for tests that run the service without an engine. */
@@ -12,7 +17,9 @@ export class MemoryServiceJournal implements ServiceJournal {
 
   readonly write = (changes: readonly ServiceChange[]): boolean => {
     if (!this.writable) return false
-    const rows: Record<DurableName, Record<string, unknown>> = mapDurable((name) => ({ ...this.#rows[name] }))
+    const rows: Record<DurableCollectionName, Record<string, unknown>> = mapDurableCollections((name) => ({
+      ...this.#rows[name],
+    }))
     for (const { collection, key, value } of changes) {
       if (value === undefined) delete rows[collection][key]
       else rows[collection][key] = JSON.parse(JSON.stringify(value))

@@ -1,6 +1,6 @@
 import { expect, test } from 'vitest'
 import { readResources } from '../../clients/proxmox/reading/resources.ts'
-import { buildClusterViews, NOW, NOW_S, read, task } from '../../core/cluster/testing/lab.ts'
+import { buildClusterViews, NOW, NOW_S, task, timedReading } from '../../core/cluster/testing/lab.ts'
 import type { Section } from '../../core/cluster/types.ts'
 import { failure } from '../../core/result.ts'
 import type { ClusterWatch } from '../../ports/cluster.ts'
@@ -20,7 +20,7 @@ function setUp() {
     ...rows,
     nodes: NODES,
     specs: Object.fromEntries(NODES.map((node) => [node, { ageS: 0 }])),
-    view: { votes: read([], 0) },
+    view: { votes: timedReading([], 0) },
     ha: { services: [{ sid: 'vm:100', node: 'pve1', state: 'started' }] },
     tasks: [{ ...task('qmigrate', 'pve1'), id: '100', endS: NOW_S - 5, status: 'migration aborted' }],
   })
@@ -30,7 +30,7 @@ function setUp() {
     views: () => views,
     refresh: async (sections: readonly Section[]) => void asked.push(...sections),
     permissions: async () => ({ ok: true, value: {} }),
-    mobility: async () => ({ ok: true, value: { ties: [], storages: [], refusedBy: {} } }),
+    migrationConstraints: async () => ({ ok: true, value: { ties: [], storages: [], exclusionReasons: {} } }),
     storages: async (node) =>
       node === 'pve3' ? failure('timeout', 'No reply.') : { ok: true, value: [{ ...NAS, active: node === 'pve1' }] },
     explainTask: async (_upid, status) => {
@@ -43,31 +43,31 @@ function setUp() {
     clock: { pace: 1, now: () => NOW, sleep: async () => {} },
     watches: () => [watch as ClusterWatch],
     updaters: () => [updater as unknown as HostUpdater],
-    hostOf: (_cluster, node) => node,
+    findHostName: (_cluster, node) => node,
     ownAddresses: () => [],
     blockingAlerts: () => [],
     isPatching: () => false,
     minuteOfWeek: () => 0,
   })
-  const wanted = NODES.map((host) => ({ host, cluster: 'home', mobility: true }))
-  return { asked, look: () => observer.look(wanted, new AbortController().signal) }
+  const wanted = NODES.map((host) => ({ host, cluster: 'home', migrationConstraints: true }))
+  return { asked, inspect: () => observer.inspect(wanted, new AbortController().signal) }
 }
 
 test('observing all hosts lists the guests once before their prechecks and once after', async () => {
-  const { asked, look } = setUp()
-  expect(Object.keys((await look()).hosts.pve1?.mobility ?? {})).toEqual(['qemu/100'])
+  const { asked, inspect } = setUp()
+  expect(Object.keys((await inspect()).hosts.pve1?.migrationConstraints ?? {})).toEqual(['qemu/100'])
   expect(asked.filter((section) => section === 'resources')).toHaveLength(2)
 })
 
 test('only the response of the node itself confirms its storage', async () => {
-  const { sites } = await setUp().look()
-  const confirmed = sites.home?.nodes.map(({ storages }) => storages.map((each) => each.confirmed === true))
+  const { clusterStates } = await setUp().inspect()
+  const confirmed = clusterStates.home?.nodes.map(({ storages }) => storages.map((each) => each.confirmed === true))
   expect(confirmed).toEqual([[true], [], [false]])
 })
 
 test('the log of a failed HA migration is read only once', async () => {
-  const { asked, look } = setUp()
-  await look()
-  expect((await look()).sites.home?.guests[0]?.lastFailure).toBe('migration aborted, because of the log')
+  const { asked, inspect } = setUp()
+  await inspect()
+  expect((await inspect()).clusterStates.home?.guests[0]?.lastFailure).toBe('migration aborted, because of the log')
   expect(asked.filter((each) => each === 'log')).toHaveLength(1)
 })

@@ -7,19 +7,19 @@ import type {
   UpdateClusterState,
   UpdateObservation,
 } from '../../core/state/features/update-observation.ts'
-import { type At, elapsedMs } from '../../core/time.ts'
-import type { UpdateClusterSources } from '../../core/updates/site.ts'
-import { failedHaTasks, UPDATE_STATUS_SECTIONS, updateClusterStateOf } from '../../core/updates/site.ts'
+import { elapsedMs, type Instant } from '../../core/time.ts'
+import type { UpdateClusterSources } from '../../core/updates/cluster-state.ts'
+import { buildUpdateClusterState, findFailedHaTasks, UPDATE_STATUS_SECTIONS } from '../../core/updates/cluster-state.ts'
 import type { Clock } from '../../ports/clock.ts'
 import type { ClusterWatch } from '../../ports/cluster.ts'
 import type { HostUpdater } from '../../ports/host-updater.ts'
 
-export type UpdateObserverParts = {
+export type UpdateObserverDeps = {
   readonly clock: Clock
   readonly watches: () => readonly ClusterWatch[]
   readonly updaters: () => readonly HostUpdater[]
   /** Returns the configured host name of a node. */
-  readonly hostOf: (cluster: string, node: string) => string | undefined
+  readonly findHostName: (cluster: string, node: string) => string | undefined
   readonly ownAddresses: () => readonly string[]
   readonly blockingAlerts: () => readonly string[]
   readonly isPatching: () => boolean
@@ -27,7 +27,7 @@ export type UpdateObserverParts = {
 }
 
 type HostQuery = ObservationRequest[number]
-type MigrationCheckResult = HostObservation['mobility'][string]
+type MigrationCheckResult = HostObservation['migrationConstraints'][string]
 /** The running guests of each cluster, grouped by host. Each list is fetched at most once per poll. */
 type GuestLists = Map<string, Promise<ReadonlyMap<string | undefined, readonly GuestModel[]>>>
 
@@ -44,13 +44,13 @@ const MAX_LOGS_PER_POLL = 5
  * fresh even if querying the hosts took a long time.
  */
 export class UpdateObserver {
-  readonly #parts: UpdateObserverParts
-  readonly #migrationChecks = new Map<string, { readonly at: At; readonly asked: MigrationCheckResult }>()
+  readonly #deps: UpdateObserverDeps
+  readonly #migrationChecks = new Map<string, { readonly at: Instant; readonly asked: MigrationCheckResult }>()
   /** The failure reasons by cluster and task ID, so that the log of a failed task is read only once. */
   readonly #failureReasons = new Map<string, ReadonlyMap<string, string>>()
 
-  constructor(parts: UpdateObserverParts) {
-    this.#parts = parts
+  constructor(deps: UpdateObserverDeps) {
+    this.#deps = deps
   }
 
   /** Clears the cache, because an operator may have changed a guest. */
@@ -58,108 +58,114 @@ export class UpdateObserver {
     this.#migrationChecks.clear()
   }
 
-  async look(wanted: ObservationRequest, signal: AbortSignal): Promise<UpdateObservation> {
-    const { clock, watches, blockingAlerts, isPatching, minuteOfWeek } = this.#parts
+  async inspect(request: ObservationRequest, signal: AbortSignal): Promise<UpdateObservation> {
+    const { clock, watches, blockingAlerts, isPatching, minuteOfWeek } = this.#deps
     const hosts: Record<string, HostObservation> = {}
     for (const [key, { at }] of this.#migrationChecks) {
       if (elapsedMs(at, clock.now()) > MIGRATION_CHECK_CACHE_MS) this.#migrationChecks.delete(key)
     }
-    const lists: GuestLists = new Map()
-    const queue = wanted.values()
+    const guestLists: GuestLists = new Map()
+    const queue = request.values()
     const readHosts = async () => {
-      for (const each of queue) hosts[each.host] = await this.#readHost(each, lists, signal)
+      for (const item of queue) hosts[item.host] = await this.#readHost(item, guestLists, signal)
     }
     await Promise.all(Array.from({ length: MAX_CONCURRENT_HOSTS }, readHosts))
     const at = clock.now()
-    const asked = watches().filter((watch) => wanted.some(({ cluster }) => cluster === watch.cluster))
-    const sites = await Promise.all(
-      asked.map(async (watch) => [watch.cluster, await this.#readCluster(watch, at, signal)]),
+    const requestedWatches = watches().filter((watch) => request.some(({ cluster }) => cluster === watch.cluster))
+    const clusterEntries = await Promise.all(
+      requestedWatches.map(async (watch) => [watch.cluster, await this.#readCluster(watch, at, signal)]),
     )
     return {
       at,
       hosts,
-      sites: Object.fromEntries(sites),
+      clusterStates: Object.fromEntries(clusterEntries),
       alerts: blockingAlerts(),
       patching: isPatching(),
       minuteOfWeek: minuteOfWeek(),
     }
   }
 
-  async #readHost(wanted: HostQuery, lists: GuestLists, signal: AbortSignal): Promise<HostObservation> {
-    const { host, cluster, unit, packages } = wanted
-    const updater = this.#parts.updaters().find((each) => each.cluster === cluster)
-    if (updater === undefined) return { inspected: sshNotConfigured(host), mobility: {} }
+  async #readHost(request: HostQuery, guestLists: GuestLists, signal: AbortSignal): Promise<HostObservation> {
+    const { host, cluster, unit, packages } = request
+    const updater = this.#deps.updaters().find((item) => item.cluster === cluster)
+    if (updater === undefined) return { inspected: sshNotConfigured(host), migrationConstraints: {} }
     const checked = packages && (await updater.check(host, packages.securityOnly, signal))
-    const mobility = wanted.mobility ? await this.#checkMigrations(wanted, lists, signal) : {}
-    return { checked, mobility, inspected: await updater.inspect(host, unit, signal) }
+    const migrationConstraints = request.migrationConstraints
+      ? await this.#checkMigrations(request, guestLists, signal)
+      : {}
+    return { checked, migrationConstraints, inspected: await updater.inspect(host, unit, signal) }
   }
 
   async #checkMigrations(
     { host, cluster }: HostQuery,
-    lists: GuestLists,
+    guestLists: GuestLists,
     signal: AbortSignal,
-  ): Promise<HostObservation['mobility']> {
-    const { clock, watches } = this.#parts
-    const watch = watches().find((each) => each.cluster === cluster)
+  ): Promise<HostObservation['migrationConstraints']> {
+    const { clock, watches } = this.#deps
+    const watch = watches().find((item) => item.cluster === cluster)
     if (watch === undefined) return {}
-    const list = lists.get(cluster) ?? this.#readRunningGuests(watch)
-    lists.set(cluster, list)
-    const found: Record<string, MigrationCheckResult> = {}
-    for (const { id, node } of (await list).get(host) ?? []) {
+    const guestList = guestLists.get(cluster) ?? this.#readRunningGuests(watch)
+    guestLists.set(cluster, guestList)
+    const results: Record<string, MigrationCheckResult> = {}
+    for (const { id, node } of (await guestList).get(host) ?? []) {
       const key = `${host}/${id}`
-      const known = this.#migrationChecks.get(key) ?? {
+      const cachedCheck = this.#migrationChecks.get(key) ?? {
         at: clock.now(),
-        asked: await watch.mobility(id, node, signal, list),
+        asked: await watch.migrationConstraints(id, node, signal, guestList),
       }
-      if (known.asked.ok) this.#migrationChecks.set(key, known)
-      found[id] = known.asked
+      if (cachedCheck.asked.ok) this.#migrationChecks.set(key, cachedCheck)
+      results[id] = cachedCheck.asked
     }
-    return found
+    return results
   }
 
   async #readRunningGuests(watch: ClusterWatch) {
-    const { clock, hostOf } = this.#parts
+    const { clock, findHostName } = this.#deps
     await watch.refresh(['resources'])
     const { guests } = buildClusterModel(watch.views(), clock.now(), watch.pollMs)
     const byNode = Map.groupBy(
       guests.filter(({ running }) => running === true),
       ({ node }) => node,
     )
-    return new Map([...byNode].map(([node, running]) => [hostOf(watch.cluster, node), running]))
+    return new Map([...byNode].map(([node, running]) => [findHostName(watch.cluster, node), running]))
   }
 
-  async #readCluster(watch: ClusterWatch, readSince: At, signal: AbortSignal): Promise<UpdateClusterState | undefined> {
-    const { clock, hostOf, ownAddresses } = this.#parts
+  async #readCluster(
+    watch: ClusterWatch,
+    freshnessCutoff: Instant,
+    signal: AbortSignal,
+  ): Promise<UpdateClusterState | undefined> {
+    const { clock, findHostName, ownAddresses } = this.#deps
     const permissions = await watch.permissions(signal)
     if (!permissions.ok) return undefined
     await watch.refresh(['status'])
-    const ownStorages = await readNodeStorages(watch, signal)
+    const storagesByNode = await readNodeStorages(watch, signal)
     await watch.refresh(UPDATE_STATUS_SECTIONS)
     const model = buildClusterModel(watch.views(), clock.now(), watch.pollMs)
-    return updateClusterStateOf(model, {
-      hostOf: (node) => hostOf(watch.cluster, node),
+    return buildUpdateClusterState(model, {
+      findHostName: (node) => findHostName(watch.cluster, node),
       ownAddresses: ownAddresses(),
       permissions: permissions.value,
-      ownStorages,
-      explained: await this.#explainFailures(watch, model, signal),
-      readSince,
+      storagesByNode,
+      taskFailureReasons: await this.#explainFailures(watch, model, signal),
+      freshnessCutoff,
     })
   }
 
   async #explainFailures(watch: ClusterWatch, model: ClusterModel, signal: AbortSignal) {
-    const before = this.#failureReasons.get(watch.cluster)
-    const explained = new Map<string, string>()
-    let logs = 0
-    for (const { upid, status = '' } of failedHaTasks(model).values()) {
-      let reason = before?.get(upid)
-      if (reason === undefined && logs < MAX_LOGS_PER_POLL) {
-        logs += 1
+    const cachedReasons = this.#failureReasons.get(watch.cluster)
+    const reasons = new Map<string, string>()
+    let logsRead = 0
+    for (const { upid, status = '' } of findFailedHaTasks(model).values()) {
+      let reason = cachedReasons?.get(upid)
+      if (reason === undefined && logsRead < MAX_LOGS_PER_POLL) {
+        logsRead += 1
         reason = await watch.explainTask?.(upid, status, signal)
       }
-      if (reason !== undefined) explained.set(upid, reason)
+      if (reason !== undefined) reasons.set(upid, reason)
     }
-    this.#failureReasons.set(watch.cluster, explained)
-    return explained
+    this.#failureReasons.set(watch.cluster, reasons)
+    return reasons
   }
 }
 
@@ -169,16 +175,16 @@ export class UpdateObserver {
 async function readNodeStorages(
   watch: ClusterWatch,
   signal: AbortSignal,
-): Promise<UpdateClusterSources['ownStorages']> {
+): Promise<UpdateClusterSources['storagesByNode']> {
   const statuses = Object.values(watch.views().views).flatMap(({ status }) => (status?.value.quorate ? [status] : []))
   const [newest] = statuses.sort((a, b) => elapsedMs(a.at, b.at))
-  const answers = (newest?.value.members ?? [])
+  const storageEntries = (newest?.value.members ?? [])
     .filter(({ online }) => online)
     .map(async ({ name }) => {
-      const answer = await watch.storages?.(name, signal)
-      return [name, answer?.ok ? answer.value : undefined] as const
+      const result = await watch.storages?.(name, signal)
+      return [name, result?.ok ? result.value : undefined] as const
     })
-  return Object.fromEntries(await Promise.all(answers))
+  return Object.fromEntries(await Promise.all(storageEntries))
 }
 
 function sshNotConfigured(host: string) {

@@ -11,11 +11,11 @@ import { FAILURES_BEFORE_DELAY } from '../../accounts/throttle.ts'
 import { HTTP_ACCESS_RULES, type SocketRoute } from '../../api/access.ts'
 import type { Route } from '../../api/route.ts'
 import { ROUTES } from '../../api/routes.ts'
-import { session } from '../../api/session.ts'
-import { addToken, addUser, removeAccount, setPassword } from '../../app/access/manage.ts'
+import { sessionSchema } from '../../api/session.ts'
+import { addToken, addUser, removeAccount, setPassword } from '../../app/access/manage-accounts.ts'
 import { Secret } from '../../config/secret.ts'
 import type { Role } from '../../ports/access.ts'
-import { clientAddressOf, isFromThisMachine } from './visitor.ts'
+import { getClientAddress, isFromThisMachine } from './visitor.ts'
 
 let served: TestServer
 beforeEach(async () => {
@@ -107,9 +107,9 @@ describe('reading', () => {
     expect(peers.map((peer) => isFromThisMachine(from(peer)))).toEqual([true, true, false, false])
     expect(isFromThisMachine(from('::1', {}, '1.0'))).toBe(false)
     const chain = { 'x-forwarded-for': '192.0.2.1, 192.0.2.2' }
-    expect(clientAddressOf(from('10.0.0.5', chain), false)).toBe('10.0.0.5')
-    expect(clientAddressOf(from('10.0.0.5', chain), true)).toBe('192.0.2.2')
-    expect(clientAddressOf(from('::1', { 'x-forwarded-for': 'any words' }), true)).toBe('::1')
+    expect(getClientAddress(from('10.0.0.5', chain), false)).toBe('10.0.0.5')
+    expect(getClientAddress(from('10.0.0.5', chain), true)).toBe('192.0.2.2')
+    expect(getClientAddress(from('::1', { 'x-forwarded-for': 'any words' }), true)).toBe('::1')
   })
 
   it('`read: everybody` opens the page, but not the routes that contact nodes', async () => {
@@ -231,7 +231,7 @@ describe('passwords', () => {
     await addUser(served.directory, { name: 'anna', password: 'caf\u00e9 au lait', role: 'operator' })
     const anna = stranger({ origin: 'https://watchdog.example.org' })
     const { body, headers } = await anna.logIn('Anna ', 'cafe\u0301 au lait')
-    expect(session.parse(body).user).toEqual({ name: 'anna', role: 'operator', via: 'password' })
+    expect(sessionSchema.parse(body).user).toEqual({ name: 'anna', role: 'operator', via: 'password' })
     expect(headers['set-cookie']?.[0]).toMatch(/^__Host-.*Max-Age=2592000; Path=\/; HttpOnly; Secure; SameSite=Strict$/)
     const token = script('viewer').headers.authorization!.slice(-20)
     const file = join(served.directory, 'accounts.sqlite')

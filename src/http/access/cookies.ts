@@ -29,26 +29,26 @@ export class Cookies {
     this.#isSecure = (pageUrl ?? context.req.header('x-forwarded-proto') ?? context.req.url).startsWith('https')
   }
 
-  get(purpose: CookieKind): string | undefined {
-    return this.#read(purpose, true) ?? this.#read(purpose, false)
+  get(kind: CookieKind): string | undefined {
+    return this.#read(kind, true) ?? this.#read(kind, false)
   }
 
-  set(purpose: CookieKind, value: string, forMs: number, secure = this.#isSecure): void {
-    const options = { path: '/', httpOnly: true, secure, sameSite: SAME_SITE[purpose], maxAge: forMs / 1000 }
-    setCookie(this.#context, this.#cookieName(purpose, secure), value, options)
+  set(kind: CookieKind, value: string, maxAgeMs: number, secure = this.#isSecure): void {
+    const options = { path: '/', httpOnly: true, secure, sameSite: SAME_SITE[kind], maxAge: maxAgeMs / 1000 }
+    setCookie(this.#context, this.#cookieName(kind, secure), value, options)
   }
 
   /** Returns the value of a cookie and tells the browser to delete it. */
-  take(purpose: CookieKind): string | undefined {
-    for (const secure of [true, false]) if (this.#read(purpose, secure) !== undefined) this.set(purpose, '', 0, secure)
-    return this.get(purpose)
+  take(kind: CookieKind): string | undefined {
+    for (const secure of [true, false]) if (this.#read(kind, secure) !== undefined) this.set(kind, '', 0, secure)
+    return this.get(kind)
   }
 
-  #read(purpose: CookieKind, secure: boolean): string | undefined {
-    return getCookie(this.#context, this.#cookieName(purpose, secure))
+  #read(kind: CookieKind, secure: boolean): string | undefined {
+    return getCookie(this.#context, this.#cookieName(kind, secure))
   }
 
-  #cookieName(purpose: CookieKind, secure: boolean): string {
-    return `${secure ? '__Host-' : ''}watchdog-${purpose}-${this.#instanceHash}`
+  #cookieName(kind: CookieKind, secure: boolean): string {
+    return `${secure ? '__Host-' : ''}watchdog-${kind}-${this.#instanceHash}`
   }
 }

@@ -3,7 +3,7 @@ import type { IncomingMessage } from 'node:http'
 import { isIP } from 'node:net'
 import type { Context } from 'hono'
 import type { Access, AuthenticationResult, Credentials, Identity, LoginManager } from '../../ports/access.ts'
-import { errorResponse } from '../answers.ts'
+import { errorResponse } from '../responses.ts'
 import { Cookies } from './cookies.ts'
 
 /** The identity and permissions of the client that sent an HTTP request. */
@@ -12,13 +12,13 @@ export type Visitor = AuthenticationResult & {
   readonly by?: string
   readonly mayRead: boolean
   /** True if the client may also read restricted data, such as the audit. */
-  readonly mayInspect: boolean
+  readonly canReadRestricted: boolean
   readonly mayAct: boolean
   /**
    * Reports whether the client still has read access, given its current login and the current configuration. Streaming
    * responses call this repeatedly.
    */
-  mayStillRead(): boolean
+  canStillRead(): boolean
 }
 
 export type AuthContext = { readonly access: Access; readonly logins: LoginManager }
@@ -27,30 +27,34 @@ export type AuthContext = { readonly access: Access; readonly logins: LoginManag
  * Returns the client that the authentication middleware attached to a request for the page's API. The client is known
  * to have read access.
  */
-export function visitorOf(context: Context): Visitor {
+export function getVisitor(context: Context): Visitor {
   return context.env.visitor
 }
 
-export function credentialsOf(context: Context, { access }: AuthContext): Credentials {
+export function readCredentials(context: Context, { access }: AuthContext): Credentials {
   return { session: new Cookies(context, access).get('session'), header: (name) => context.req.header(name) }
 }
 
-export function identifyVisitor(context: Context, gate: AuthContext, shown = credentialsOf(context, gate)): Visitor {
+export function identifyVisitor(
+  context: Context,
+  auth: AuthContext,
+  credentials = readCredentials(context, auth),
+): Visitor {
   const looksLocal = isFromThisMachine(context.env.incoming) && !isFromOtherSite(context)
-  const isLocal = () => looksLocal && !isNonLocalUrl(gate.access.settings().url)
-  const isOpen = () => {
-    const { read } = gate.access.settings()
+  const isLocal = () => looksLocal && !isNonLocalUrl(auth.access.settings().url)
+  const allowsAnonymousRead = () => {
+    const { read } = auth.access.settings()
     return read === 'everybody' || (read === 'local' && isLocal())
   }
-  const identified = gate.logins.identify(shown)
-  const { identity } = identified
+  const authResult = auth.logins.identify(credentials)
+  const { identity } = authResult
   return {
-    ...identified,
-    by: identity && callerNameOf(identity),
-    mayRead: identity !== undefined || isOpen(),
-    mayInspect: identity !== undefined || (isOpen() && isLocal()),
+    ...authResult,
+    by: identity && formatCallerName(identity),
+    mayRead: identity !== undefined || allowsAnonymousRead(),
+    canReadRestricted: identity !== undefined || (allowsAnonymousRead() && isLocal()),
     mayAct: identity?.role === 'operator',
-    mayStillRead: () => isOpen() || gate.logins.identify(shown).identity !== undefined,
+    canStillRead: () => allowsAnonymousRead() || auth.logins.identify(credentials).identity !== undefined,
   }
 }
 
@@ -58,12 +62,12 @@ export function identifyVisitor(context: Context, gate: AuthContext, shown = cre
  * Returns the caller name that events record for an identity, sanitized to fit its schema. The prefix distinguishes
  * external accounts from local ones.
  */
-function callerNameOf({ name, via }: Identity): string {
-  const plain = name.replace(/[^\w.@-]/gu, '_').slice(0, 48)
+function formatCallerName({ name, via }: Identity): string {
+  const sanitizedName = name.replace(/[^\w.@-]/gu, '_').slice(0, 48)
   // Unsupported characters are replaced with underscores, so a hash is appended to keep names in non-Latin scripts
   // distinct.
-  const suffix = plain === name ? '' : `-${hash('sha256', name).slice(0, 6)}`
-  return `${via === 'password' ? 'web' : via}:${plain}${suffix}`
+  const suffix = sanitizedName === name ? '' : `-${hash('sha256', name).slice(0, 6)}`
+  return `${via === 'password' ? 'web' : via}:${sanitizedName}${suffix}`
 }
 
 const LOOPBACK_ADDRESS = /^(?:::1$|(?:::ffff:)?127\.)/
@@ -100,24 +104,24 @@ export function isFromOtherSite(context: Context): boolean {
  * Returns the client's address. X-Forwarded-For is trusted only from a proxy that is local or has the secret, and only
  * its last entry is used.
  */
-export function clientAddressOf({ socket, headers }: IncomingMessage, isOurProxy: boolean): string {
+export function getClientAddress({ socket, headers }: IncomingMessage, isTrustedProxy: boolean): string {
   const peer = socket.remoteAddress ?? 'an unknown address'
-  const last = String(headers['x-forwarded-for']).split(',').at(-1)?.trim() ?? ''
-  return isIP(last) !== 0 && (isOurProxy || LOOPBACK_ADDRESS.test(peer)) ? last : peer
+  const forwardedAddress = String(headers['x-forwarded-for']).split(',').at(-1)?.trim() ?? ''
+  return isIP(forwardedAddress) !== 0 && (isTrustedProxy || LOOPBACK_ADDRESS.test(peer)) ? forwardedAddress : peer
 }
 
-const LOGIN_NEEDED =
+const LOGIN_REQUIRED_MESSAGE =
   'A login (or an API token for scripts) is required. Create one on the watchdog’s machine: `proxmox-watchdog users add NAME` or `proxmox-watchdog tokens add NAME`.'
 
 export function loginRequiredResponse(context: Context, { problem }: Visitor): Response {
   context.header('www-authenticate', 'Bearer realm="proxmox-watchdog"')
-  return errorResponse(context, 'unauthorized', problem ?? LOGIN_NEEDED)
+  return errorResponse(context, 'unauthorized', problem ?? LOGIN_REQUIRED_MESSAGE)
 }
 
 /** Checks the CSRF token. Returns an error response if the request may be forged, and undefined otherwise. */
 export function checkCsrfToken(context: Context, { csrf }: Visitor): Response | undefined {
-  const shown = context.req.header('x-csrf-token') ?? ''
+  const headerToken = context.req.header('x-csrf-token') ?? ''
   // Comparing digests keeps the timing from revealing anything about the token.
-  if (csrf === undefined || hash('sha256', shown) === hash('sha256', csrf)) return undefined
+  if (csrf === undefined || hash('sha256', headerToken) === hash('sha256', csrf)) return undefined
   return errorResponse(context, 'forbidden', 'The X-CSRF-Token header is missing or out of date: reload the page.')
 }

@@ -1,7 +1,7 @@
 import { setImmediate as nextTurn } from 'node:timers/promises'
 import { isRecord } from '../../core/json.ts'
 import type { CommitOutcome } from '../../ports/journal.ts'
-import { type BatchPosition, type ConvertedPayload, rejectPayload } from './converted.ts'
+import { type BatchPosition, type ConvertedPayload, rejectPayload } from './conversion.ts'
 import {
   acceptedReply,
   errorReply,
@@ -18,7 +18,7 @@ import {
   type UnreadableRequest,
   unreadableRequestAlert,
   wereAlertsDropped,
-} from './unread.ts'
+} from './unreadable-request.ts'
 
 type AlertHookName = UnreadableRequest['hook']
 
@@ -28,27 +28,27 @@ const MAX_UNPARSED_ALERTS = 100
 
 /**
  * Returns a hook that accepts alerts in the format that `convert` parses, and forwards anything else as text.
- * `comesAgain` is true if the sender retries rejected requests.
+ * `senderRetries` is true if the sender retries rejected requests.
  */
-export function alertHook(
+export function createAlertHook(
   source: AlertHookName,
   convert: PayloadConverter,
-  { comesAgain }: { readonly comesAgain: boolean },
+  { senderRetries }: { readonly senderRetries: boolean },
 ): Hook {
   return {
     label: source,
-    methods: comesAgain ? ['POST'] : ['POST', 'PUT'],
+    methods: senderRetries ? ['POST'] : ['POST', 'PUT'],
     closed: 'Hooks are not configured. To enable them, set a token under `hooks`.',
-    admits: (gate, { authorization, token }) => gate.check?.(authorization, token),
-    take: (taking) => receiveAlerts(source, convert, comesAgain, taking),
-    async lost({ alerting, call, nowMs, bytes }, why, isWhole) {
+    isAuthorized: (gate, { authorization, token }) => gate.check?.(authorization, token),
+    take: (context) => receiveAlerts(source, convert, senderRetries, context),
+    async lost({ alerting, call, nowMs, bytes }, reason, isComplete) {
       // A truncated request is not reported if its sender will retry it.
-      if (!isWhole && comesAgain) return
+      if (!isComplete && senderRetries) return
       const { text } = parseBody(bytes, call.form)
       // A request that was rejected before its body was read may be repeated often, so notifications about it are
       // rate-limited in the same way as for senders that retry.
-      const unread = { hook: source, why, text, comesAgain: comesAgain || bytes.length === 0 }
-      await alerting.accept([unreadableRequestAlert(unread, call, nowMs)])
+      const unreadableRequest = { hook: source, why: reason, text, senderRetries: senderRetries || bytes.length === 0 }
+      await alerting.accept([unreadableRequestAlert(unreadableRequest, call, nowMs)])
     },
   }
 }
@@ -60,38 +60,46 @@ type BodyTotals = { accepted: number; rejected: number; readonly reasons: string
 async function receiveAlerts(
   hook: AlertHookName,
   convert: PayloadConverter,
-  comesAgain: boolean,
-  taking: HookContext,
+  senderRetries: boolean,
+  context: HookContext,
 ): Promise<HookReply> {
-  const { alerting, nowMs, call, bytes, excess } = taking
+  const { alerting, nowMs, call, bytes, oversizedBody } = context
   const parsed = parseBody(bytes, call.form)
-  const taken: BodyTotals = { accepted: 0, rejected: 0, reasons: parsed.ok ? [...parsed.notes] : [], unread: [] }
+  const totals: BodyTotals = { accepted: 0, rejected: 0, reasons: parsed.ok ? [...parsed.notes] : [], unread: [] }
   let outcome: CommitOutcome = { ok: true }
   if (parsed.ok) {
-    for await (const part of convertInBatches(convert, parsed.value, nowMs)) {
-      addToTotals(taken, part)
-      if (part.incoming.length > 0) outcome = await alerting.accept(part.incoming)
+    for await (const batch of convertInBatches(convert, parsed.value, nowMs)) {
+      addToTotals(totals, batch)
+      if (batch.incoming.length > 0) outcome = await alerting.accept(batch.incoming)
       if (!outcome.ok) break
     }
   } else {
-    addToTotals(taken, rejectPayload(parsed.sentence.replace(/\.$/, '')))
+    addToTotals(totals, rejectPayload(parsed.sentence.replace(/\.$/, '')))
   }
-  const ours = excess === undefined ? [] : [oversizedBodyAlert({ hook, comesAgain }, excess, taken.accepted, taking)]
-  if (taken.rejected > 0) {
-    const text = taken.unread.length === 0 ? parsed.text : JSON.stringify(taken.unread, null, 1)
-    ours.push(unreadableRequestAlert({ hook, why: taken.reasons.join('; '), text, comesAgain }, call, nowMs))
+  const warningAlerts =
+    oversizedBody === undefined
+      ? []
+      : [oversizedBodyAlert({ hook, senderRetries }, oversizedBody, totals.accepted, context)]
+  if (totals.rejected > 0) {
+    const text = totals.unread.length === 0 ? parsed.text : JSON.stringify(totals.unread, null, 1)
+    warningAlerts.push(
+      unreadableRequestAlert({ hook, why: totals.reasons.join('; '), text, senderRetries }, call, nowMs),
+    )
   }
-  if (outcome.ok && ours.length > 0) outcome = await alerting.accept(ours)
+  if (outcome.ok && warningAlerts.length > 0) outcome = await alerting.accept(warningAlerts)
   return outcome.ok
-    ? buildHookReply(taken, excess)
+    ? buildHookReply(totals, oversizedBody)
     : unavailableReply(`The alerts could not be stored: ${outcome.sentence}`)
 }
 
-function addToTotals(taken: BodyTotals, { incoming, rejected, reasons, unread = [] }: ConvertedPayload): void {
-  taken.accepted += incoming.length
-  taken.rejected += rejected
-  taken.reasons.push(...reasons.slice(0, MAX_REASONS - taken.reasons.length))
-  taken.unread.push(...unread.slice(0, MAX_UNPARSED_ALERTS - taken.unread.length))
+function addToTotals(
+  totals: BodyTotals,
+  { incoming, rejected, reasons, unread: unreadableRequest = [] }: ConvertedPayload,
+): void {
+  totals.accepted += incoming.length
+  totals.rejected += rejected
+  totals.reasons.push(...reasons.slice(0, MAX_REASONS - totals.reasons.length))
+  totals.unread.push(...unreadableRequest.slice(0, MAX_UNPARSED_ALERTS - totals.unread.length))
 }
 
 function buildHookReply(
@@ -102,15 +110,15 @@ function buildHookReply(
     return errorReply('too-large', describeOversizedBody(excess, count), 'too-large', { connection: 'close' })
   }
   if (count === 0) return errorReply('bad-request', `${reasons.join('; ')}. It was forwarded as text.`, 'invalid')
-  const long = excess === undefined ? [] : [describeOversizedBody(excess, count)]
-  const body = { accepted: count, rejected, reasons: [...long, ...reasons] }
+  const oversizeReasons = excess === undefined ? [] : [describeOversizedBody(excess, count)]
+  const body = { accepted: count, rejected, reasons: [...oversizeReasons, ...reasons] }
   return acceptedReply(body, ...(rejected === 0 ? [] : (['invalid'] as const)))
 }
 
 /** The maximum number of alerts converted in one turn of the event loop, so that probe rounds stay on time. */
 const BATCH_SIZE = 500
 
-type PayloadConverter = (payload: unknown, nowMs: number, part?: BatchPosition) => ConvertedPayload
+type PayloadConverter = (payload: unknown, nowMs: number, batch?: BatchPosition) => ConvertedPayload
 
 /** Converts the alerts of a payload in batches. */
 async function* convertInBatches(
@@ -118,18 +126,21 @@ async function* convertInBatches(
   payload: unknown,
   nowMs: number,
 ): AsyncGenerator<ConvertedPayload> {
-  const around = isRecord(payload) ? payload : undefined
-  const alerts = around === undefined ? payload : around.alerts
+  const envelope = isRecord(payload) ? payload : undefined
+  const alerts = envelope === undefined ? payload : envelope.alerts
   if (!Array.isArray(alerts) || alerts.length <= BATCH_SIZE) {
     yield convert(payload, nowMs)
     return
   }
   for (let first = 0; first < alerts.length; first += BATCH_SIZE) {
-    const some = alerts.slice(first, first + BATCH_SIZE)
+    const batchAlerts = alerts.slice(first, first + BATCH_SIZE)
     const isLast = first + BATCH_SIZE >= alerts.length
     // Only the last batch keeps `truncatedAlerts`, so that the truncation is reported once.
-    const part = around === undefined ? some : { ...around, alerts: some, ...(isLast ? {} : { truncatedAlerts: 0 }) }
-    yield convert(part, nowMs, { first, of: alerts.length })
+    const batch =
+      envelope === undefined
+        ? batchAlerts
+        : { ...envelope, alerts: batchAlerts, ...(isLast ? {} : { truncatedAlerts: 0 }) }
+    yield convert(batch, nowMs, { first, of: alerts.length })
     await nextTurn()
   }
 }

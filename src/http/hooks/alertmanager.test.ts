@@ -1,7 +1,7 @@
 import { describe, expect, it } from 'vitest'
-import { fingerprintOf } from '../../core/alerts/fingerprint.ts'
+import { computeFingerprint } from '../../core/alerts/fingerprint.ts'
 import { fromAlertmanager } from './alertmanager.ts'
-import { TRUNCATION_ANNOTATION } from './converted.ts'
+import { TRUNCATION_ANNOTATION } from './conversion.ts'
 
 const NOW = Date.UTC(2025, 2, 1, 12)
 
@@ -90,7 +90,7 @@ describe('a payload of Alertmanager', () => {
   it('an Alertmanager alert without a usable fingerprint gets a computed one', () => {
     const labels = { alertname: 'X', host: 'pve1' }
     for (const fingerprint of [undefined, '', 'ABCDEF0123456789', '0123', 'zzzzzzzzzzzzzzzz', 5, null]) {
-      expect(one({ labels, fingerprint }).fingerprint).toBe(fingerprintOf(labels))
+      expect(one({ labels, fingerprint }).fingerprint).toBe(computeFingerprint(labels))
     }
   })
 
@@ -101,7 +101,7 @@ describe('a payload of Alertmanager', () => {
   it('an Alertmanager alert without a name gets a default name', () => {
     const update = one({ labels: { job: 'x' }, fingerprint: undefined })
     expect(update.labels).toEqual({ job: 'x', alertname: 'unnamed' })
-    expect(update.fingerprint).toBe(fingerprintOf({ job: 'x' }))
+    expect(update.fingerprint).toBe(computeFingerprint({ job: 'x' }))
   })
 
   it('unknown fields of an Alertmanager payload are kept', () => {
@@ -207,7 +207,7 @@ describe('a payload of Alertmanager', () => {
     const labels = JSON.parse('{"__proto__":"x","constructor":"y","alertname":"X"}')
     const update = one({ labels, fingerprint: undefined })
     expect(Object.entries(update.labels)).toContainEqual(['__proto__', 'x'])
-    expect(update.fingerprint).toBe(fingerprintOf(labels))
+    expect(update.fingerprint).toBe(computeFingerprint(labels))
     const many = Object.fromEntries(Array.from({ length: 63 }, (_, index) => [`l${index}`, 'x']))
     const cut = one({ labels: JSON.parse(JSON.stringify(many).replace('{', '{"__proto__":"x","alertname":"X",')) })
     expect(Object.keys(cut.labels)).toHaveLength(64)

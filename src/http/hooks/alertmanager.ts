@@ -1,5 +1,5 @@
 import type { AlertUpdate, Labels } from '../../core/alert-catalog/types.ts'
-import { fingerprintOf } from '../../core/alerts/fingerprint.ts'
+import { computeFingerprint } from '../../core/alerts/fingerprint.ts'
 import { isRecord } from '../../core/json.ts'
 import type { Result } from '../../core/result.ts'
 import {
@@ -7,15 +7,15 @@ import {
   type ConvertedPayload,
   coerceToString,
   type Fields,
+  INVALID_TIME_MESSAGE,
   limitExtraFields,
-  linkOf,
+  parseHttpUrl,
   parsePayloadTime,
+  parseSeverityOrDefault,
   rejectPayload,
-  severityOf,
-  TIME_EXPECTED,
   toStringMap,
   truncateAlert,
-} from './converted.ts'
+} from './conversion.ts'
 
 /**
  * The top-level fields in version 4 of the payload. See
@@ -46,54 +46,66 @@ type AlertConversion = Result<{ update: AlertUpdate; notes: readonly string[] }>
  * Converts an Alertmanager webhook payload. Each alert is converted separately, so an invalid one does not block the
  * others.
  */
-export function fromAlertmanager(payload: unknown, nowMs: number, part?: BatchPosition): ConvertedPayload {
+export function fromAlertmanager(payload: unknown, nowMs: number, batch?: BatchPosition): ConvertedPayload {
   if (!isRecord(payload)) return rejectPayload('expected an object')
   const { alerts, truncatedAlerts } = payload
   if (!Array.isArray(alerts)) return rejectPayload('alerts: expected a list')
-  const { first, of } = part ?? { first: 0, of: alerts.length }
-  const unknown = unknownFields(payload, PAYLOAD_FIELDS)
-  const shared = unknown && limitExtraFields(unknown, MAX_SHARED_FIELDS_LENGTH / of)
+  const { first, of } = batch ?? { first: 0, of: alerts.length }
+  const extraFields = pickUnknownFields(payload, PAYLOAD_FIELDS)
+  const sharedFields = extraFields && limitExtraFields(extraFields, MAX_SHARED_FIELDS_LENGTH / of)
   const incoming: AlertUpdate[] = []
   const reasons: string[] = []
-  const unread: unknown[] = []
-  const reason = (index: number, why: string) => {
-    if (reasons.length < MAX_REASONS) reasons.push(`alerts.${first + index}${why}`)
+  const rejectedAlerts: unknown[] = []
+  const addReason = (index: number, detail: string) => {
+    if (reasons.length < MAX_REASONS) reasons.push(`alerts.${first + index}${detail}`)
   }
   for (const [index, alert] of alerts.entries()) {
-    const one = isRecord(alert) ? alertOf(alert, payload.status, shared, nowMs) : invalidAlert(': expected an object')
-    if (one.ok) {
-      incoming.push(one.update)
-      for (const note of one.notes) reason(index, note)
+    const conversion = isRecord(alert)
+      ? convertAlert(alert, payload.status, sharedFields, nowMs)
+      : invalidAlert(': expected an object')
+    if (conversion.ok) {
+      incoming.push(conversion.update)
+      for (const note of conversion.notes) addReason(index, note)
     } else {
-      unread.push(alert)
-      reason(index, one.sentence)
+      rejectedAlerts.push(alert)
+      addReason(index, conversion.sentence)
     }
   }
   if (typeof truncatedAlerts === 'number' && truncatedAlerts > 0) {
-    incoming.push(truncationNotice(payload, truncatedAlerts, incoming, nowMs))
+    incoming.push(buildTruncationNotice(payload, truncatedAlerts, incoming, nowMs))
   }
-  if (incoming.length + unread.length === 0) return rejectPayload('alerts: the list is empty')
-  return { incoming, rejected: unread.length, reasons, ...(unread.length === 0 ? {} : { unread }) }
+  if (incoming.length + rejectedAlerts.length === 0) return rejectPayload('alerts: the list is empty')
+  return {
+    incoming,
+    rejected: rejectedAlerts.length,
+    reasons,
+    ...(rejectedAlerts.length === 0 ? {} : { unread: rejectedAlerts }),
+  }
 }
 
-function alertOf(alert: Fields, groupStatus: unknown, shared: Fields | undefined, nowMs: number): AlertConversion {
+function convertAlert(
+  alert: Fields,
+  groupStatus: unknown,
+  sharedFields: Fields | undefined,
+  nowMs: number,
+): AlertConversion {
   const labels = toStringMap(alert.labels)
   if (labels === undefined) return invalidAlert('.labels: expected an object with string values')
   if (Object.keys(labels).length === 0) return invalidAlert('.labels: expected at least one label')
   const annotations = toStringMap(alert.annotations)
-  const status = statusOf(alert.status ?? groupStatus)
+  const status = parseStatus(alert.status ?? groupStatus)
   const [starts, ends] = [parsePayloadTime(alert.startsAt), parsePayloadTime(alert.endsAt)]
   const startsMs = typeof starts === 'number' ? starts : nowMs
   const { fingerprint } = alert
-  const link = linkOf(alert.generatorURL)
-  const extra = extraFieldsOf(alert, shared, link)
+  const link = parseHttpUrl(alert.generatorURL)
+  const extra = collectExtraFields(alert, sharedFields, link)
   return {
     ok: true,
     notes: [
       ...(annotations === undefined ? ['.annotations: expected an object with string values'] : []),
       ...(status === undefined ? ['.status: expected firing or resolved'] : []),
-      ...(starts === 'wrong' ? [`.startsAt: ${TIME_EXPECTED}`] : []),
-      ...(ends === 'wrong' ? [`.endsAt: ${TIME_EXPECTED}`] : []),
+      ...(starts === 'wrong' ? [`.startsAt: ${INVALID_TIME_MESSAGE}`] : []),
+      ...(ends === 'wrong' ? [`.endsAt: ${INVALID_TIME_MESSAGE}`] : []),
     ],
     update: {
       kind: 'alert',
@@ -102,9 +114,9 @@ function alertOf(alert: Fields, groupStatus: unknown, shared: Fields | undefined
       status: status ?? 'firing',
       // The fingerprint covers the original labels, so that truncating them below cannot merge two alerts.
       fingerprint:
-        typeof fingerprint === 'string' && FINGERPRINT.test(fingerprint) ? fingerprint : fingerprintOf(labels),
+        typeof fingerprint === 'string' && FINGERPRINT.test(fingerprint) ? fingerprint : computeFingerprint(labels),
       ...truncateAlert(withDefaultName(labels), annotations ?? {}),
-      severity: severityOf(labels.severity),
+      severity: parseSeverityOrDefault(labels.severity),
       startsMs,
       ...(status === 'resolved' ? { endsMs: typeof ends === 'number' ? ends : Math.max(nowMs, startsMs) } : {}),
       link,
@@ -114,10 +126,10 @@ function alertOf(alert: Fields, groupStatus: unknown, shared: Fields | undefined
 }
 
 /** Parses a status in any letter case. Returns undefined for an unknown status. */
-function statusOf(value: unknown): 'firing' | 'resolved' | undefined {
+function parseStatus(value: unknown): 'firing' | 'resolved' | undefined {
   if (value === 'firing' || value === 'resolved') return value
-  const word = coerceToString(value).trim().toLowerCase()
-  return word === 'firing' || word === 'resolved' ? word : undefined
+  const normalized = coerceToString(value).trim().toLowerCase()
+  return normalized === 'firing' || normalized === 'resolved' ? normalized : undefined
 }
 
 /** Adds a default `alertname`. Alertmanager accepts alerts without a name, but the watchdog requires one. */
@@ -125,20 +137,25 @@ function withDefaultName(labels: Labels): Labels {
   return labels.alertname ? labels : { ...labels, alertname: 'unnamed' }
 }
 
-function extraFieldsOf(alert: Fields, shared: Fields | undefined, link: string | undefined): Fields | undefined {
-  const own = unknownFields(alert, ALERT_FIELDS)
+function collectExtraFields(
+  alert: Fields,
+  sharedFields: Fields | undefined,
+  link: string | undefined,
+): Fields | undefined {
+  const alertFields = pickUnknownFields(alert, ALERT_FIELDS)
   const { generatorURL } = alert
-  const odd = link === undefined && generatorURL !== undefined && generatorURL !== '' ? { generatorURL } : undefined
-  if (own === undefined && shared === undefined && odd === undefined) return undefined
-  return limitExtraFields({ ...shared, ...own, ...odd })
+  const invalidLink =
+    link === undefined && generatorURL !== undefined && generatorURL !== '' ? { generatorURL } : undefined
+  if (alertFields === undefined && sharedFields === undefined && invalidLink === undefined) return undefined
+  return limitExtraFields({ ...sharedFields, ...alertFields, ...invalidLink })
 }
 
-function unknownFields(fields: Fields, known: ReadonlySet<string>): Fields | undefined {
-  let unknown: Fields | undefined
+function pickUnknownFields(fields: Fields, knownNames: ReadonlySet<string>): Fields | undefined {
+  let extraFields: Fields | undefined
   for (const name of Object.keys(fields)) {
-    if (!known.has(name)) unknown = { ...unknown, [name]: fields[name] }
+    if (!knownNames.has(name)) extraFields = { ...extraFields, [name]: fields[name] }
   }
-  return unknown
+  return extraFields
 }
 
 /**
@@ -146,20 +163,25 @@ function unknownFields(fields: Fields, known: ReadonlySet<string>): Fields | und
  * uses the time of the newest remaining alert, so that a repeated payload produces an identical notification on this
  * alert relay and on its peer.
  */
-function truncationNotice(payload: Fields, count: number, taken: readonly AlertUpdate[], nowMs: number): AlertUpdate {
+function buildTruncationNotice(
+  payload: Fields,
+  count: number,
+  alerts: readonly AlertUpdate[],
+  nowMs: number,
+): AlertUpdate {
   const group = toStringMap(payload.groupLabels) ?? {}
   const labels = {
     ...group,
     alertname: 'AlertmanagerTruncated',
     ...(typeof payload.receiver === 'string' ? { receiver: payload.receiver } : {}),
   }
-  const newestMs = taken.reduce((newest, { startsMs }) => Math.max(newest, startsMs), 0)
+  const newestMs = alerts.reduce((newest, { startsMs }) => Math.max(newest, startsMs), 0)
   const summary = `Alertmanager dropped ${count} ${count === 1 ? 'alert' : 'alerts'} from a group: raise max_alerts in its webhook_configs, or set it to 0`
   return {
     kind: 'alert',
     source: 'alertmanager',
     status: 'notice',
-    fingerprint: fingerprintOf(labels),
+    fingerprint: computeFingerprint(labels),
     ...truncateAlert(labels, { summary }),
     severity: 'warning',
     startsMs: newestMs === 0 ? nowMs : newestMs,

@@ -1,6 +1,6 @@
 import { describe, expect, it } from 'vitest'
 import type { AlertUpdate } from '../../core/alert-catalog/types.ts'
-import { fingerprintOf } from '../../core/alerts/fingerprint.ts'
+import { computeFingerprint } from '../../core/alerts/fingerprint.ts'
 import { fromGeneric } from './generic.ts'
 
 const NOW = Date.UTC(2025, 2, 1, 12)
@@ -12,7 +12,7 @@ describe('an alert of a script', () => {
       kind: 'alert',
       source: 'generic',
       status: 'notice',
-      fingerprint: fingerprintOf({ alertname: 'Disk full' }),
+      fingerprint: computeFingerprint({ alertname: 'Disk full' }),
       labels: { alertname: 'Disk full' },
       annotations: { summary: 'Disk full' },
       severity: 'warning',

@@ -1,21 +1,21 @@
-import { type GenericAlert, genericAlert } from '../../api/hooks.ts'
-import { fingerprintOf } from '../../core/alerts/fingerprint.ts'
+import { type GenericAlert, genericAlertSchema } from '../../api/hooks.ts'
+import { computeFingerprint } from '../../core/alerts/fingerprint.ts'
 import { isRecord } from '../../core/json.ts'
-import { parse } from '../answers.ts'
+import { validateInput } from '../responses.ts'
 import { fromAlertmanager } from './alertmanager.ts'
 import {
   type BatchPosition,
   type ConvertedPayload,
   coerceToString,
   type Fields,
-  knownSeverity,
-  linkOf,
+  lookupSeverity,
+  parseHttpUrl,
   parsePayloadTime,
   rejectPayload,
   toStringMap,
   truncateAlert,
   truncateWithEllipsis,
-} from './converted.ts'
+} from './conversion.ts'
 
 const MAX_TITLE_LENGTH = 255
 
@@ -30,13 +30,15 @@ export function fromGeneric(
     return fromAlertmanager(payload, nowMs)
   }
   if (!Array.isArray(payload) || payload.length === 0) return convertAlert(payload, nowMs)
-  const all = payload.map((each) => ({ each, read: convertAlert(each, nowMs) }))
-  const unread = all.flatMap(({ each, read }) => (read.incoming.length === 0 ? [each] : []))
+  const conversions = payload.map((item) => ({ each: item, read: convertAlert(item, nowMs) }))
+  const rejectedAlerts = conversions.flatMap(({ each: item, read }) => (read.incoming.length === 0 ? [item] : []))
   return {
-    incoming: all.flatMap(({ read }) => read.incoming),
-    rejected: unread.length,
-    reasons: all.flatMap(({ read }, index) => read.reasons.map((reason) => `${first + index}: ${reason}`)).slice(0, 5),
-    ...(unread.length === 0 ? {} : { unread }),
+    incoming: conversions.flatMap(({ read }) => read.incoming),
+    rejected: rejectedAlerts.length,
+    reasons: conversions
+      .flatMap(({ read }, index) => read.reasons.map((reason) => `${first + index}: ${reason}`))
+      .slice(0, 5),
+    ...(rejectedAlerts.length === 0 ? {} : { unread: rejectedAlerts }),
   }
 }
 
@@ -45,20 +47,20 @@ export function fromGeneric(
  * unnoticed for years, but the alert is still accepted.
  */
 function convertAlert(payload: unknown, nowMs: number): ConvertedPayload {
-  const strict = parse(genericAlert, payload)
-  const given = strict.ok ? strict.value : parseLeniently(payload)
-  const reasons = strict.ok ? [] : [strict.sentence.replace(/\.$/, '')]
-  if (given === undefined) return rejectPayload(...reasons)
-  const { status, title, summary, description, runbookUrl, link, startsAt, endsAt } = given
-  const word = given.severity ?? 'warning'
-  const severity = knownSeverity(word)
-  const labels = { ...given.labels, alertname: given.labels?.alertname || (title ?? '') }
+  const validation = validateInput(genericAlertSchema, payload)
+  const alert = validation.ok ? validation.value : parseLeniently(payload)
+  const reasons = validation.ok ? [] : [validation.sentence.replace(/\.$/, '')]
+  if (alert === undefined) return rejectPayload(...reasons)
+  const { status, title, summary, description, runbookUrl, link, startsAt, endsAt } = alert
+  const severityName = alert.severity ?? 'warning'
+  const severity = lookupSeverity(severityName)
+  const labels = { ...alert.labels, alertname: alert.labels?.alertname || (title ?? '') }
   const annotations = {
-    ...given.annotations,
-    summary: summary ?? title ?? given.annotations?.summary ?? labels.alertname,
+    ...alert.annotations,
+    summary: summary ?? title ?? alert.annotations?.summary ?? labels.alertname,
     ...(description === undefined ? {} : { description }),
     ...(runbookUrl === undefined ? {} : { runbook_url: runbookUrl }),
-    ...(severity === undefined ? { severity: word } : {}),
+    ...(severity === undefined ? { severity: severityName } : {}),
   }
   const starts = parsePayloadTime(startsAt)
   const ends = parsePayloadTime(endsAt)
@@ -67,19 +69,19 @@ function convertAlert(payload: unknown, nowMs: number): ConvertedPayload {
     kind: 'alert' as const,
     source: 'generic' as const,
     status,
-    fingerprint: fingerprintOf(labels),
+    fingerprint: computeFingerprint(labels),
     ...truncateAlert(labels, annotations),
     severity: severity ?? 'warning',
     startsMs,
     ...(status === 'resolved' ? { endsMs: typeof ends === 'number' ? ends : Math.max(nowMs, startsMs) } : {}),
     link,
   }
-  const unknown = severity === undefined ? ['severity: expected info, warning, critical or emergency'] : []
-  return { incoming: [update], rejected: 0, reasons: [...reasons, ...unknown] }
+  const severityErrors = severity === undefined ? ['severity: expected info, warning, critical or emergency'] : []
+  return { incoming: [update], rejected: 0, reasons: [...reasons, ...severityErrors] }
 }
 
 const STATUSES = ['firing', 'resolved', 'notice'] as const
-const KNOWN_FIELDS = new Set(Object.keys(genericAlert.shape))
+const KNOWN_FIELDS = new Set(Object.keys(genericAlertSchema.shape))
 /** The top-level fields that become labels, because they distinguish alerts with the same title. */
 const IDENTITY_FIELDS = ['host', 'hostname', 'instance', 'cluster', 'node', 'service']
 
@@ -87,13 +89,16 @@ const IDENTITY_FIELDS = ['host', 'hostname', 'instance', 'cluster', 'node', 'ser
  * Reads an alert that does not match the schema, keeping unknown fields as annotations. Returns undefined if no name
  * can be found.
  */
-function parseLeniently(written: unknown): GenericAlert | undefined {
-  if (!isRecord(written)) return undefined
-  const payload = normalizeFieldNames(written)
+function parseLeniently(rawPayload: unknown): GenericAlert | undefined {
+  if (!isRecord(rawPayload)) return undefined
+  const payload = normalizeFieldNames(rawPayload)
   const text = (name: string) => coerceToString(payload[name]).trim() || undefined
-  const given = toStringMap(payload.labels)
-  const beside = IDENTITY_FIELDS.flatMap((name) => (text(name) === undefined ? [] : [[name, text(name) as string]]))
-  const labels = beside.length === 0 ? given : { ...Object.fromEntries(beside), ...given }
+  const explicitLabels = toStringMap(payload.labels)
+  const identityLabels = IDENTITY_FIELDS.flatMap((name) =>
+    text(name) === undefined ? [] : [[name, text(name) as string]],
+  )
+  const labels =
+    identityLabels.length === 0 ? explicitLabels : { ...Object.fromEntries(identityLabels), ...explicitLabels }
   const description = text('description') ?? text('message') ?? text('text') ?? text('msg')
   const title =
     text('title') ??
@@ -103,11 +108,11 @@ function parseLeniently(written: unknown): GenericAlert | undefined {
     text('summary') ??
     description?.split('\n')[0]
   if (title === undefined && !labels?.alertname) return undefined
-  const status = STATUSES.find((one) => one === text('status')?.toLowerCase())
-  const [link, runbookUrl] = [linkOf(payload.link), linkOf(payload.runbookUrl)]
+  const status = STATUSES.find((candidate) => candidate === text('status')?.toLowerCase())
+  const [link, runbookUrl] = [parseHttpUrl(payload.link), parseHttpUrl(payload.runbookUrl)]
   const extraAnnotations = {
-    ...unknownFields(payload),
-    ...(given === undefined ? { labels: text('labels') } : {}),
+    ...pickUnknownFields(payload),
+    ...(explicitLabels === undefined ? { labels: text('labels') } : {}),
     ...(status === undefined ? { status: text('status') } : {}),
     ...(link === undefined ? { link: text('link') } : {}),
     ...(runbookUrl === undefined ? { runbook_url: text('runbookUrl') } : {}),
@@ -129,17 +134,17 @@ function parseLeniently(written: unknown): GenericAlert | undefined {
 
 /** Normalizes field names, so that `Title` becomes `title` and `starts_at` becomes `startsAt`. */
 function normalizeFieldNames(payload: Fields): Fields {
-  const plain = (name: string) => name.toLowerCase().replaceAll(/[-_]/g, '')
+  const normalize = (name: string) => name.toLowerCase().replaceAll(/[-_]/g, '')
   const entries = Object.entries(payload).map(([name, value]) => {
-    const known = [...KNOWN_FIELDS, ...IDENTITY_FIELDS, 'alertname', 'message'].find(
-      (one) => plain(one) === plain(name),
+    const canonicalName = [...KNOWN_FIELDS, ...IDENTITY_FIELDS, 'alertname', 'message'].find(
+      (candidate) => normalize(candidate) === normalize(name),
     )
-    return [known === undefined || Object.hasOwn(payload, known) ? name : known, value]
+    return [canonicalName === undefined || Object.hasOwn(payload, canonicalName) ? name : canonicalName, value]
   })
   return Object.fromEntries(entries)
 }
 
-function unknownFields(payload: Fields): Record<string, string> {
+function pickUnknownFields(payload: Fields): Record<string, string> {
   const unknownEntries = Object.entries(payload).filter(
     ([name]) => name !== '' && !KNOWN_FIELDS.has(name) && !IDENTITY_FIELDS.includes(name),
   )

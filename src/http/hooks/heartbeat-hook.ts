@@ -1,8 +1,8 @@
 import { heartbeatBody } from '../../api/hooks.ts'
 import { isRecord } from '../../core/json.ts'
 import type { IncomingHeartbeat } from '../../ports/alerting.ts'
-import { bodyTooLarge, parse } from '../answers.ts'
-import { coerceToString, truncateWithEllipsis } from './converted.ts'
+import { bodyTooLargeMessage, validateInput } from '../responses.ts'
+import { coerceToString, truncateWithEllipsis } from './conversion.ts'
 import type { Hook, HookContext } from './hook.ts'
 import { acceptedReply, errorReply, type HookReply, unavailableReply } from './hook.ts'
 import { parseBody } from './parse-body.ts'
@@ -21,7 +21,7 @@ export const heartbeatHook: Hook = {
   methods: ['POST', 'GET', 'HEAD'],
   closed: 'No incoming heartbeats are configured. List their senders under `deadman.expect`.',
   maxBodyBytes: MAX_BODY_BYTES,
-  admits: (gate, { name, authorization, token }) =>
+  isAuthorized: (gate, { name, authorization, token }) =>
     gate.checkHeartbeat === undefined
       ? gate.check?.(authorization, token)
       : gate.checkHeartbeat(name, authorization, token),
@@ -29,15 +29,16 @@ export const heartbeatHook: Hook = {
 }
 
 /** Records a heartbeat. A request with an oversized body still proves that the sender is alive. */
-async function handleHeartbeat({ alerting, call, bytes, excess }: HookContext): Promise<HookReply> {
-  const read = parseHeartbeat(bytes, call)
-  const { beat } = read
-  const wrong = excess === undefined ? read.wrong : `${bodyTooLarge(excess.size, excess.maxBytes)}.`
-  const answer = await alerting.heartbeat(call.name, beat)
-  if (answer.ok)
-    return acceptedReply(wrong === undefined ? answer : { ...answer, sentence: `${answer.sentence} ${wrong}` })
-  if (answer.code === 'unknown') return errorReply('not-found', answer.sentence, 'invalid')
-  return unavailableReply(answer.sentence)
+async function handleHeartbeat({ alerting, call, bytes, oversizedBody }: HookContext): Promise<HookReply> {
+  const parsed = parseHeartbeat(bytes, call)
+  const { beat } = parsed
+  const bodyError =
+    oversizedBody === undefined ? parsed.wrong : `${bodyTooLargeMessage(oversizedBody.size, oversizedBody.maxBytes)}.`
+  const result = await alerting.heartbeat(call.name, beat)
+  if (result.ok)
+    return acceptedReply(bodyError === undefined ? result : { ...result, sentence: `${result.sentence} ${bodyError}` })
+  if (result.code === 'unknown') return errorReply('not-found', result.sentence, 'invalid')
+  return unavailableReply(result.sentence)
 }
 
 /** Reads a heartbeat from any body, even an invalid one. The sender counts as unhealthy only if it says so. */
@@ -46,18 +47,21 @@ function parseHeartbeat(
   { form }: HookContext['call'],
 ): { readonly beat: IncomingHeartbeat; readonly wrong?: string } {
   if (bytes.length === 0) return { beat: { well: true, reasons: [] } }
-  const said = parseBody(bytes, form)
-  const strict = parse(heartbeatBody, said.ok ? said.value : undefined)
-  if (strict.ok) {
-    const { status, reasons, sender } = strict.value
+  const body = parseBody(bytes, form)
+  const validation = validateInput(heartbeatBody, body.ok ? body.value : undefined)
+  if (validation.ok) {
+    const { status, reasons, sender } = validation.value
     return { beat: { well: status !== 'ill', reasons, sender } }
   }
-  const wrong = `Could not parse the request body: ${said.ok ? strict.sentence : said.sentence}`
-  const fields = said.ok && isRecord(said.value) ? said.value : {}
+  const bodyError = `Could not parse the request body: ${body.ok ? validation.sentence : body.sentence}`
+  const fields = body.ok && isRecord(body.value) ? body.value : {}
   // A truncated body may still contain the status.
-  const status = coerceToString(fields.status) || (/status["']?\s*[:=]\s*["']?([\w ]+)/i.exec(said.text)?.[1] ?? '')
+  const status = coerceToString(fields.status) || (/status["']?\s*[:=]\s*["']?([\w ]+)/i.exec(body.text)?.[1] ?? '')
   const reasons = (Array.isArray(fields.reasons) ? fields.reasons : [fields.reasons])
     .map((reason) => truncateWithEllipsis(coerceToString(reason), MAX_REASON_LENGTH))
     .filter((reason) => reason !== '')
-  return { wrong, beat: { well: !UNHEALTHY_STATUS.test(status.trim()), reasons: reasons.slice(0, MAX_REASONS) } }
+  return {
+    wrong: bodyError,
+    beat: { well: !UNHEALTHY_STATUS.test(status.trim()), reasons: reasons.slice(0, MAX_REASONS) },
+  }
 }

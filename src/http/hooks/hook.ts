@@ -25,7 +25,7 @@ export type HookContext = {
   readonly call: HookCall
   readonly bytes: Buffer
   /** This is set if the body was too large. `bytes` then holds the truncated body. */
-  readonly excess?: OversizedBody | undefined
+  readonly oversizedBody?: OversizedBody | undefined
 }
 
 /** A webhook endpoint through which other programs submit alerts, heartbeats or relay queries. */
@@ -38,13 +38,13 @@ export type Hook = {
   /** The maximum size of the body in bytes. It defaults to `hooks.maxBodyBytes` from the configuration. */
   readonly maxBodyBytes?: number
   /** Reports whether the client is authorized. Returns undefined if the hook is disabled. */
-  admits(gate: WebhookAuth, call: HookCall): boolean | undefined
-  take(taking: HookContext): HookReply | Promise<HookReply>
+  isAuthorized(auth: WebhookAuth, call: HookCall): boolean | undefined
+  take(context: HookContext): HookReply | Promise<HookReply>
   /**
    * Handles an authorized request that could not be read. `bytes` holds whatever arrived of its body, and `isWhole` is
    * false if the request was cut off.
    */
-  lost?(taking: HookContext, why: string, isWhole: boolean): Promise<void>
+  lost?(context: HookContext, reason: string, isWhole: boolean): Promise<void>
 }
 
 /**
@@ -60,11 +60,11 @@ export type HookReply = {
   /**
    * The message to log if the client was rejected before its payload was read, for example because of a wrong token.
    */
-  readonly refusesCaller?: string
+  readonly rejectionLogMessage?: string
 }
 
-export function acceptedReply(body: unknown, ...more: HookResult[]): HookReply {
-  return { status: 200, body, counts: ['accepted', ...more] }
+export function acceptedReply(body: unknown, ...extraResults: HookResult[]): HookReply {
+  return { status: 200, body, counts: ['accepted', ...extraResults] }
 }
 
 export function errorReply(

@@ -1,16 +1,16 @@
 import type { AlertUpdate } from '../../core/alert-catalog/types.ts'
-import { fingerprintOf } from '../../core/alerts/fingerprint.ts'
+import { computeFingerprint } from '../../core/alerts/fingerprint.ts'
 import { isRecord } from '../../core/json.ts'
 import {
   type ConvertedPayload,
   coerceToString,
   type Fields,
   limitExtraFields,
+  parseSeverityOrDefault,
   rejectPayload,
-  severityOf,
   truncateAlert,
   truncateWithEllipsis,
-} from './converted.ts'
+} from './conversion.ts'
 
 const KNOWN_FIELDS = new Set(['title', 'message', 'severity', 'timestamp', 'fields'])
 const MAX_TITLE_LENGTH = 200
@@ -34,35 +34,35 @@ export function fromProxmox(payload: unknown, nowMs: number): ConvertedPayload {
   if (!isRecord(payload))
     return rejectPayload('expected an object: paste the template from docs/hooks.md into the Proxmox webhook target')
   const text = coerceToString(payload.message).trim()
-  const title = titleOf(payload.title, text)
+  const title = resolveTitle(payload.title, text)
   if (title === '') return rejectPayload('title and message are both missing: use the template in docs/hooks.md')
-  const fields = fieldLabels(payload.fields)
+  const fields = fieldsToLabels(payload.fields)
   const startsMs = parseTimestampMs(payload.timestamp, nowMs)
   const reasons = [
     ...(fields === undefined ? ['fields: expected an object; use {{ json fields }}'] : []),
     ...(startsMs === undefined ? ['timestamp: expected Unix time in seconds'] : []),
   ]
-  return { incoming: [noticeOf(payload, title, text, fields ?? {}, startsMs ?? nowMs)], rejected: 0, reasons }
+  return { incoming: [buildNotice(payload, title, text, fields ?? {}, startsMs ?? nowMs)], rejected: 0, reasons }
 }
 
-function noticeOf(
+function buildNotice(
   payload: Fields,
   title: string,
   message: string,
   fields: Readonly<Record<string, string>>,
   startsMs: number,
 ): AlertUpdate {
-  const word = coerceToString(payload.severity) || 'unknown'
+  const severityText = coerceToString(payload.severity) || 'unknown'
   const labels = {
     ...fields,
-    alertname: alertNameOf(fields.type, word),
-    severity: word,
+    alertname: buildAlertName(fields.type, severityText),
+    severity: severityText,
     ...(fields.hostname === undefined ? {} : { host: fields.hostname }),
     // The title is included in the labels, because it may be the only difference between two notifications that are
     // sent in the same second.
     title: truncateWithEllipsis(title, MAX_TITLE_LENGTH),
   }
-  const unknown = Object.fromEntries(
+  const unknownFields = Object.fromEntries(
     Object.entries(payload).filter(
       ([name, value]) => !KNOWN_FIELDS.has(name) || (name === 'fields' && typeof value === 'string'),
     ),
@@ -71,30 +71,30 @@ function noticeOf(
     kind: 'alert',
     source: 'proxmox',
     status: 'notice',
-    fingerprint: fingerprintOf(labels),
+    fingerprint: computeFingerprint(labels),
     ...truncateAlert(labels, { summary: title, ...(message === '' ? {} : { description: message }) }),
-    severity: severityOf(word),
+    severity: parseSeverityOrDefault(severityText),
     startsMs,
-    ...(Object.keys(unknown).length === 0 ? {} : { extra: limitExtraFields(unknown) }),
+    ...(Object.keys(unknownFields).length === 0 ? {} : { extra: limitExtraFields(unknownFields) }),
   }
 }
 
-function titleOf(title: unknown, message: string): string {
-  const given = coerceToString(title).trim()
-  return given === '' ? (message.split('\n')[0] ?? '').trim() : given
+function resolveTitle(title: unknown, message: string): string {
+  const explicitTitle = coerceToString(title).trim()
+  return explicitTitle === '' ? (message.split('\n')[0] ?? '').trim() : explicitTitle
 }
 
-function alertNameOf(type: string | undefined, severity: string): string {
+function buildAlertName(type: string | undefined, severity: string): string {
   if (type === undefined || type === '') return 'ProxmoxNotification'
   const failed = severity.trim().toLowerCase() === 'error'
-  const known = ALERT_NAMES.get(type)
-  if (known !== undefined) return known[failed ? 1 : 0]
+  const knownNames = ALERT_NAMES.get(type)
+  if (knownNames !== undefined) return knownNames[failed ? 1 : 0]
   const words = type.split(/[^A-Za-z0-9]+/).map((word) => word.slice(0, 1).toUpperCase() + word.slice(1))
   return `Proxmox${words.join('')}${failed ? 'Failed' : ''}`
 }
 
 /** Converts fields to labels whose names are valid everywhere, so that `job-id` becomes `job_id`. */
-function fieldLabels(fields: unknown): Record<string, string> | undefined {
+function fieldsToLabels(fields: unknown): Record<string, string> | undefined {
   if (fields === undefined || fields === null) return {}
   if (!isRecord(fields)) return undefined
   const entries = Object.entries(fields).map(([name, value]) => {

@@ -1,6 +1,6 @@
 import type { IncomingMessage } from 'node:http'
 import { createUnzip } from 'node:zlib'
-import { JsonTruncator } from './long-body.ts'
+import { JsonTruncator } from './json-truncator.ts'
 
 /**
  * A request body. If `kind` is `too-large`, `bytes` holds the truncated body. If it is `gone`, the client disconnected
@@ -29,26 +29,26 @@ export async function readBody(incoming: IncomingMessage, maxBytes: number): Pro
   const body = await receiveBody(incoming, maxBytes)
   const { kind, bytes, size } = body
   // The declared encoding is trusted only if the first byte matches it.
-  const isPacked =
+  const isCompressed =
     COMPRESSED_ENCODING.test(incoming.headers['content-encoding'] ?? '') && (bytes[0] === 0x1f || bytes[0] === 0x78)
-  if (!isPacked) return body
+  if (!isCompressed) return body
   return kind === 'too-large' ? { kind, bytes: Buffer.alloc(0), size } : decompressBody(body, maxBytes)
 }
 
 function receiveBody(incoming: IncomingMessage, maxBytes: number): Promise<Body> {
   return new Promise((resolve) => {
-    const room = new BodyBuffer(maxBytes)
+    const buffer = new BodyBuffer(maxBytes)
     let ended = false
-    const end = (isGone: boolean) => {
+    const end = (isDisconnected: boolean) => {
       if (ended) return
       ended = true
-      const body = room.body()
-      const beginning = () => Buffer.from(body.bytes.subarray(0, PREFIX_BYTES))
-      resolve(isGone ? { kind: 'gone', bytes: beginning(), size: body.size } : body)
+      const body = buffer.body()
+      const copyPrefix = () => Buffer.from(body.bytes.subarray(0, PREFIX_BYTES))
+      resolve(isDisconnected ? { kind: 'gone', bytes: copyPrefix(), size: body.size } : body)
     }
     incoming.on('data', (chunk: Buffer) => {
-      if (!ended) room.add(chunk)
-      if (room.exceedsReadLimit) end(false)
+      if (!ended) buffer.add(chunk)
+      if (buffer.exceedsReadLimit) end(false)
     })
     incoming.on('end', () => end(false))
     incoming.on('error', () => end(true))
@@ -57,19 +57,19 @@ function receiveBody(incoming: IncomingMessage, maxBytes: number): Promise<Body>
 }
 
 /** Decompresses a body within the size limit, because a few bytes can expand thousands of times. */
-async function decompressBody(packed: Body, maxBytes: number): Promise<Body> {
-  const room = new BodyBuffer(maxBytes)
+async function decompressBody(compressedBody: Body, maxBytes: number): Promise<Body> {
+  const buffer = new BodyBuffer(maxBytes)
   const unzip = createUnzip()
-  unzip.end(packed.bytes)
+  unzip.end(compressedBody.bytes)
   try {
     for await (const chunk of unzip) {
-      room.add(chunk as Buffer)
-      if (room.exceedsReadLimit) break
+      buffer.add(chunk as Buffer)
+      if (buffer.exceedsReadLimit) break
     }
   } catch {
-    if (room.size === 0) return packed
+    if (buffer.size === 0) return compressedBody
   }
-  return packed.kind === 'gone' ? { ...room.body(), kind: 'gone' } : room.body()
+  return compressedBody.kind === 'gone' ? { ...buffer.body(), kind: 'gone' } : buffer.body()
 }
 
 /** Buffers a body unchanged up to the size limit. Beyond the limit, it shrinks the body to fit. */
@@ -92,7 +92,7 @@ class BodyBuffer {
     this.#chunks.push(chunk)
     if (this.size <= this.#maxBytes) return
     this.#truncator ??= new JsonTruncator(this.#maxBytes)
-    for (const each of this.#chunks.splice(0)) this.#truncator.add(each)
+    for (const bufferedChunk of this.#chunks.splice(0)) this.#truncator.add(bufferedChunk)
   }
 
   body(): Body {

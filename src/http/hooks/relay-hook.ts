@@ -1,5 +1,5 @@
 import { relayRequest } from '../../api/hooks.ts'
-import { bodyTooLarge, parse } from '../answers.ts'
+import { bodyTooLargeMessage, validateInput } from '../responses.ts'
 import type { Hook } from './hook.ts'
 import { acceptedReply, errorReply } from './hook.ts'
 import { parseBody } from './parse-body.ts'
@@ -15,15 +15,15 @@ export const relayHook: Hook = {
   methods: ['POST'],
   closed: 'No other relay is configured. To enable this route, set the shared token under `relay`.',
   maxBodyBytes: MAX_BODY_BYTES,
-  admits: (gate, { authorization }) => gate.relayCheck?.(authorization),
-  take: ({ alerting, bytes, excess }) => {
-    if (excess !== undefined) {
-      const sentence = `${bodyTooLarge(excess.size, excess.maxBytes)}.`
+  isAuthorized: (auth, { authorization }) => auth.checkRelay?.(authorization),
+  take: ({ alerting, bytes, oversizedBody }) => {
+    if (oversizedBody !== undefined) {
+      const sentence = `${bodyTooLargeMessage(oversizedBody.size, oversizedBody.maxBytes)}.`
       return errorReply('too-large', sentence, 'too-large', { connection: 'close' })
     }
-    const said = parseBody(bytes)
-    if (!said.ok) return errorReply('bad-request', said.sentence, 'invalid')
-    const parsed = parse(relayRequest, said.value)
+    const body = parseBody(bytes)
+    if (!body.ok) return errorReply('bad-request', body.sentence, 'invalid')
+    const parsed = validateInput(relayRequest, body.value)
     if (!parsed.ok) return errorReply('bad-request', parsed.sentence, 'invalid')
     return acceptedReply({ states: alerting.relayStates(parsed.value.keys) })
   },

@@ -4,7 +4,7 @@ import { FakeAlerting, fakeGate, HOOK_TOKEN, RELAY_TOKEN } from '../../../test/f
 import { FakeDaemon } from '../../../test/faces/fake-daemon.ts'
 import { RawConnection } from '../../../test/faces/raw-http.ts'
 import { startTestServer, type TestServer, until } from '../../../test/faces/serving.ts'
-import { apiError } from '../../api/errors.ts'
+import { apiErrorSchema } from '../../api/errors.ts'
 import { heartbeatResponse, hookResponse, relayResponse } from '../../api/hooks.ts'
 import { InMemorySecret } from '../../config/secret.ts'
 import { watchdogDriver, schema as watchdogSettings } from '../../drivers/heartbeats/watchdog.ts'
@@ -30,7 +30,7 @@ const alert = { status: 'firing', labels: { alertname: 'NodeDown', host: 'pve2' 
 const payload = (...alerts: unknown[]) => JSON.stringify({ version: '4', alerts })
 const post = (path: string, body: string | Buffer, headers: Record<string, string> = BEARER) =>
   fetch(`${served.url}${path}`, { method: 'POST', body, headers, redirect: 'manual' })
-const errorOf = async (answer: Response) => apiError.parse(await answer.json()).error
+const errorOf = async (answer: Response) => apiErrorSchema.parse(await answer.json()).error
 
 describe('a hook for alerts', () => {
   it('an alert hook responds after the alerts are stored, and the response matches its schema', async () => {

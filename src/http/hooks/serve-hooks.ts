@@ -2,7 +2,7 @@ import type { IncomingMessage, ServerResponse } from 'node:http'
 import type { Alerting, WebhookAuth } from '../../ports/alerting.ts'
 import type { Daemon } from '../../ports/daemon.ts'
 import type { RawHandler } from '../listen.ts'
-import { alertHook } from './alert-hook.ts'
+import { createAlertHook } from './alert-hook.ts'
 import { fromAlertmanager } from './alertmanager.ts'
 import { fromGeneric } from './generic.ts'
 import { heartbeatHook } from './heartbeat-hook.ts'
@@ -19,14 +19,14 @@ import { fromProxmox } from './proxmox.ts'
 import { readBody } from './read-body.ts'
 import { relayHook } from './relay-hook.ts'
 
-export type HookServerOptions = {
+export type HookServerDeps = {
   readonly daemon: Daemon
   /**
    * Returns the current webhook credentials and limits. It is called for each request, so that a reload takes effect.
    */
   readonly gate: () => WebhookAuth
   /** Called with each internal error that caused an HTTP 500 response. */
-  readonly onFault?: ((error: unknown) => void) | undefined
+  readonly onInternalError?: ((error: unknown) => void) | undefined
   /** Called with a log message that names a rejected client. */
   readonly onNotice?: ((sentence: string) => void) | undefined
 }
@@ -34,9 +34,9 @@ export type HookServerOptions = {
 const HEARTBEAT_PATH_PREFIX = '/heartbeats/'
 const HOOK_PATH_PREFIXES = ['/hooks/', HEARTBEAT_PATH_PREFIX, '/relay/']
 const HOOKS = new Map<string, Hook>([
-  ['/hooks/alertmanager', alertHook('alertmanager', fromAlertmanager, { comesAgain: true })],
-  ['/hooks/proxmox', alertHook('proxmox', fromProxmox, { comesAgain: false })],
-  ['/hooks/generic', alertHook('generic', fromGeneric, { comesAgain: false })],
+  ['/hooks/alertmanager', createAlertHook('alertmanager', fromAlertmanager, { senderRetries: true })],
+  ['/hooks/proxmox', createAlertHook('proxmox', fromProxmox, { senderRetries: false })],
+  ['/hooks/generic', createAlertHook('generic', fromGeneric, { senderRetries: false })],
   ['/relay/states', relayHook],
 ])
 /** These HTTP methods never carry a payload. */
@@ -48,11 +48,11 @@ const AUTH_CHALLENGE = 'Bearer realm="proxmox-watchdog", Basic realm="proxmox-wa
  * framework would spend more time on each than the disk does. Hooks never redirect, and no body is read before its
  * sender is authenticated.
  */
-export function serveHooks(parts: HookServerOptions): RawHandler {
-  const refused = new RejectedClientLog(parts.onNotice)
+export function serveHooks(deps: HookServerDeps): RawHandler {
+  const rejectionLog = new RejectedClientLog(deps.onNotice)
   return (incoming, outgoing) => {
     if (!isHookRequest(incoming)) return false
-    void serve(parts, refused, incoming, outgoing)
+    void serve(deps, rejectionLog, incoming, outgoing)
     return true
   }
 }
@@ -62,8 +62,8 @@ export function isHookRequest({ url = '' }: IncomingMessage): boolean {
 }
 
 async function serve(
-  parts: HookServerOptions,
-  refused: RejectedClientLog,
+  deps: HookServerDeps,
+  rejectionLog: RejectedClientLog,
   incoming: IncomingMessage,
   outgoing: ServerResponse,
 ): Promise<void> {
@@ -72,13 +72,13 @@ async function serve(
     const { hook, call } = routeHookRequest(incoming.url ?? '', incoming)
     if (hook === undefined) reply = errorReply('not-found', 'There is no such hook; see docs/hooks.md for the list.')
     else {
-      reply = await handleHookRequest(parts, hook, call, incoming)
-      for (const result of reply?.counts ?? []) parts.daemon.alerting?.countHook(hook.label, result)
-      const why = reply?.refusesCaller
-      if (why !== undefined) refused.note(hook.label, call, why, parts.daemon.now().monoMs)
+      reply = await handleHookRequest(deps, hook, call, incoming)
+      for (const result of reply?.counts ?? []) deps.daemon.alerting?.countWebhookResult(hook.label, result)
+      const reason = reply?.rejectionLogMessage
+      if (reason !== undefined) rejectionLog.note(hook.label, call, reason, deps.daemon.now().monoMs)
     }
   } catch (error) {
-    parts.onFault?.(error)
+    deps.onInternalError?.(error)
     reply = errorReply('internal', 'Internal error; the watchdog’s log has the details.')
   }
   if (reply !== undefined) sendReply(outgoing, reply)
@@ -86,54 +86,54 @@ async function serve(
 
 /** Handles a hook request and returns its reply, or undefined if the client disconnected. */
 async function handleHookRequest(
-  { daemon, gate }: HookServerOptions,
+  { daemon, gate }: HookServerDeps,
   hook: Hook,
   call: HookCall,
   incoming: IncomingMessage,
 ): Promise<HookReply | undefined> {
-  const currentGate = gate()
-  const admitted = hook.admits(currentGate, call)
-  if (admitted === undefined) return { ...errorReply('not-found', hook.closed), refusesCaller: hook.closed }
+  const auth = gate()
+  const isAuthorized = hook.isAuthorized(auth, call)
+  if (isAuthorized === undefined) return { ...errorReply('not-found', hook.closed), rejectionLogMessage: hook.closed }
   const { alerting } = daemon
-  const taking = (bytes: Buffer, excess?: OversizedBody) => {
-    return { alerting: alerting as Alerting, nowMs: daemon.now().wallMs, call, bytes, excess }
+  const buildContext = (bytes: Buffer, oversizedBody?: OversizedBody) => {
+    return { alerting: alerting as Alerting, nowMs: daemon.now().wallMs, call, bytes, oversizedBody }
   }
   const method = incoming.method ?? ''
   if (!hook.methods.includes(method)) {
-    if (admitted && alerting !== undefined && !BODYLESS_METHODS.includes(method)) {
-      const why = `The request used ${method}, so its body was not read: the method is wrong, or a redirect changed it`
-      await hook.lost?.(taking(Buffer.alloc(0)), why, true)
+    if (isAuthorized && alerting !== undefined && !BODYLESS_METHODS.includes(method)) {
+      const reason = `The request used ${method}, so its body was not read: the method is wrong, or a redirect changed it`
+      await hook.lost?.(buildContext(Buffer.alloc(0)), reason, true)
     }
     const allow = hook.methods.join(', ')
     return errorReply('method-not-allowed', `Only ${allow} is allowed here.`, 'invalid', { allow })
   }
-  if (!admitted) {
+  if (!isAuthorized) {
     const sentence = 'The token or password is missing or wrong.'
     const reply = errorReply('unauthorized', sentence, 'unauthorized', { 'www-authenticate': AUTH_CHALLENGE })
-    return { ...reply, refusesCaller: sentence }
+    return { ...reply, rejectionLogMessage: sentence }
   }
   if (alerting === undefined) return unavailableReply('Alerting is not running in this watchdog.')
-  const maxBytes = hook.maxBodyBytes ?? currentGate.maxBodyBytes
+  const maxBytes = hook.maxBodyBytes ?? auth.maxBodyBytes
   const { kind, bytes, size, skipped } = await readBody(incoming, maxBytes)
   if (kind === 'gone') {
-    if (bytes.length > 0) await hook.lost?.(taking(bytes), 'The request was cut off', false)
+    if (bytes.length > 0) await hook.lost?.(buildContext(bytes), 'The request was cut off', false)
     return undefined
   }
-  return hook.take(taking(bytes, kind === 'too-large' ? { size, maxBytes, skipped } : undefined))
+  return hook.take(buildContext(bytes, kind === 'too-large' ? { size, maxBytes, skipped } : undefined))
 }
 
 function routeHookRequest(
   url: string,
   { headers, socket }: IncomingMessage,
 ): { readonly hook: Hook | undefined; readonly call: HookCall } {
-  const mark = url.indexOf('?')
-  const whole = mark < 0 ? url : url.slice(0, mark)
+  const queryIndex = url.indexOf('?')
+  const rawPath = queryIndex < 0 ? url : url.slice(0, queryIndex)
   // A trailing slash is ignored, because a redirect to the canonical path would lose the body.
-  const path = whole.endsWith('/') ? whole.slice(0, -1) : whole
+  const path = rawPath.endsWith('/') ? rawPath.slice(0, -1) : rawPath
   const name = path.startsWith(HEARTBEAT_PATH_PREFIX)
     ? decodeSegment(path.slice(HEARTBEAT_PATH_PREFIX.length))
     : undefined
-  const token = mark < 0 ? undefined : (new URLSearchParams(url.slice(mark + 1)).get('token') ?? undefined)
+  const token = queryIndex < 0 ? undefined : (new URLSearchParams(url.slice(queryIndex + 1)).get('token') ?? undefined)
   return {
     hook: name === undefined ? HOOKS.get(path) : heartbeatHook,
     call: {
@@ -148,10 +148,10 @@ function routeHookRequest(
 }
 
 /** Decodes one path segment. Returns undefined if it is empty, contains a slash or is malformed. */
-function decodeSegment(part: string): string | undefined {
-  if (part === '' || part.includes('/')) return undefined
+function decodeSegment(segment: string): string | undefined {
+  if (segment === '' || segment.includes('/')) return undefined
   try {
-    return decodeURIComponent(part)
+    return decodeURIComponent(segment)
   } catch {
     return undefined
   }
@@ -174,14 +174,14 @@ class RejectedClientLog {
     this.#onNotice = onNotice
   }
 
-  note(hook: string, { from = 'an unknown client' }: HookCall, why: string, nowMs: number): void {
+  note(hook: string, { from = 'an unknown client' }: HookCall, reason: string, nowMs: number): void {
     if (nowMs - this.#windowStartMs >= HOUR_MS) {
       this.#loggedClients = new Set()
       this.#windowStartMs = nowMs
     }
-    const caller = `${hook} ${from} ${why}`
-    if (this.#loggedClients.has(caller) || this.#loggedClients.size >= MAX_LOGS_PER_HOUR) return
-    this.#loggedClients.add(caller)
-    this.#onNotice?.(`Rejected a request from ${from} to the ${hook} hook: ${why}`)
+    const clientKey = `${hook} ${from} ${reason}`
+    if (this.#loggedClients.has(clientKey) || this.#loggedClients.size >= MAX_LOGS_PER_HOUR) return
+    this.#loggedClients.add(clientKey)
+    this.#onNotice?.(`Rejected a request from ${from} to the ${hook} hook: ${reason}`)
   }
 }

@@ -1,5 +1,5 @@
 import { ALERT_SEVERITIES } from '../../core/alert-catalog/types.ts'
-import type { At } from '../../core/time.ts'
+import type { Instant } from '../../core/time.ts'
 import type {
   AlertingStatus,
   ChannelStatus,
@@ -7,14 +7,14 @@ import type {
   OutgoingHeartbeatStatus,
 } from '../../ports/alerting.ts'
 import { NOTIFY_FAILURES } from '../../ports/notifier.ts'
-import { lastGoodDrillMs } from '../views/alerts.ts'
+import { lastSuccessfulDrillMs } from '../views/alerts.ts'
 import { asNumber, type SampleRecorder } from './table.ts'
 
 const HEARTBEAT_STATES: readonly IncomingHeartbeatStatus['state'][] = ['waiting', 'well', 'ill', 'missing']
 const HOOKS = ['alertmanager', 'proxmox', 'generic', 'heartbeats', 'relay']
 const HOOK_RESULTS = ['accepted', 'invalid', 'unauthorized', 'too-large', 'unavailable']
 
-export function collectAlerts(status: AlertingStatus, now: At, put: SampleRecorder): void {
+export function collectAlerts(status: AlertingStatus, now: Instant, put: SampleRecorder): void {
   for (const severity of ALERT_SEVERITIES) {
     put('proxmox_watchdog_alerts_firing', { severity }, status.firing[severity] ?? 0)
   }
@@ -31,7 +31,7 @@ export function collectAlerts(status: AlertingStatus, now: At, put: SampleRecord
   }
 }
 
-function collectChannel(status: ChannelStatus, now: At, put: SampleRecorder): void {
+function collectChannel(status: ChannelStatus, now: Instant, put: SampleRecorder): void {
   const { channel, type, queued, dead, oldestMs, lastDeliveredMs, delivered, failures } = status
   const labels = { channel, type }
   put('proxmox_watchdog_channel_up', labels, asNumber(status.failingSinceMs === undefined))
@@ -48,7 +48,7 @@ function collectChannel(status: ChannelStatus, now: At, put: SampleRecorder): vo
   }
 }
 
-function collectDrill(status: AlertingStatus, now: At, put: SampleRecorder): void {
+function collectDrill(status: AlertingStatus, now: Instant, put: SampleRecorder): void {
   const { drill, drillDueMs } = status
   if (drill !== undefined) {
     put('proxmox_watchdog_drill_success', {}, asNumber(drill.ok))
@@ -58,10 +58,10 @@ function collectDrill(status: AlertingStatus, now: At, put: SampleRecorder): voi
       if (latencyMs !== undefined) put('proxmox_watchdog_drill_leg_latency_seconds', { channel }, latencyMs / 1000)
     }
   }
-  const goodMs = lastGoodDrillMs(status)
-  if (goodMs !== undefined) {
-    put('proxmox_watchdog_drill_last_success_timestamp_seconds', {}, goodMs / 1000)
-    put('proxmox_watchdog_drill_last_success_age_seconds', {}, Math.max(0, now.wallMs - goodMs) / 1000)
+  const lastSuccessMs = lastSuccessfulDrillMs(status)
+  if (lastSuccessMs !== undefined) {
+    put('proxmox_watchdog_drill_last_success_timestamp_seconds', {}, lastSuccessMs / 1000)
+    put('proxmox_watchdog_drill_last_success_age_seconds', {}, Math.max(0, now.wallMs - lastSuccessMs) / 1000)
   }
   if (drillDueMs !== undefined) put('proxmox_watchdog_drill_due_timestamp_seconds', {}, drillDueMs / 1000)
 }
@@ -78,8 +78,8 @@ function collectOutgoingHeartbeat(
 }
 
 function collectIncomingHeartbeat({ name, state, lastMs }: IncomingHeartbeatStatus, put: SampleRecorder): void {
-  for (const each of HEARTBEAT_STATES) {
-    put('proxmox_watchdog_heartbeat_in_state', { heartbeat: name, state: each }, asNumber(each === state))
+  for (const candidate of HEARTBEAT_STATES) {
+    put('proxmox_watchdog_heartbeat_in_state', { heartbeat: name, state: candidate }, asNumber(candidate === state))
   }
   if (lastMs !== undefined) {
     put('proxmox_watchdog_heartbeat_in_last_timestamp_seconds', { heartbeat: name }, lastMs / 1000)

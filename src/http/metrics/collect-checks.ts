@@ -1,6 +1,6 @@
 import { ALL_CHECKS, checkAlertLabels } from '../../core/checks/catalog.ts'
-import { subjectWithSource } from '../../core/checks/frame/context.ts'
-import { type CheckedSource, standingFindings } from '../../core/checks/frame/judge.ts'
+import { qualifySubject } from '../../core/checks/frame/context.ts'
+import { listActiveFindings, type SourceCheckResults } from '../../core/checks/frame/evaluate.ts'
 import { SOURCE_LABELS } from '../../core/checks/frame/labels.ts'
 
 /** The Prometheus rules alert on this metric, so that they always agree with the watchdog's built-in alerts. */
@@ -26,7 +26,7 @@ export const CHECK_METRICS: Readonly<Record<string, Gauge>> = {
 }
 
 export function collectChecks(
-  { kind, checks, context, alerts }: CheckedSource,
+  { kind, checks, context, alerts }: SourceCheckResults,
   put: (name: string, labels: Readonly<Record<string, string>>, value: number) => void,
 ): void {
   const source = { [SOURCE_LABELS[kind]]: context.source }
@@ -35,12 +35,13 @@ export function collectChecks(
       for (const { labels, value } of metric.samples(context)) put(name, { ...source, ...labels }, value)
     }
   }
-  for (const judged of alerts) {
+  for (const alert of alerts) {
     // Prometheus rejects a scrape that has the same series twice.
-    const findings = new Map(standingFindings(judged, context).map((each) => [each.subject, each]))
+    const findings = new Map(listActiveFindings(alert, context).map((finding) => [finding.subject, finding]))
     for (const { subject, labels, series = [{}] } of findings.values()) {
-      const own = checkAlertLabels(judged.name, subjectWithSource(context.source, subject))
-      for (const more of series) put(CHECK_FAILING_METRIC, { alert: judged.name, ...own, ...labels, ...more }, 1)
+      const alertLabels = checkAlertLabels(alert.name, qualifySubject(context.source, subject))
+      for (const seriesLabels of series)
+        put(CHECK_FAILING_METRIC, { alert: alert.name, ...alertLabels, ...labels, ...seriesLabels }, 1)
     }
   }
 }

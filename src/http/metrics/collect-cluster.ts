@@ -1,6 +1,6 @@
 import { checkAlertLabels } from '../../core/checks/catalog.ts'
-import { whyNotReplicated } from '../../core/cluster/guest-duty.ts'
-import { matchedHosts, nodesOfHosts } from '../../core/cluster/matching.ts'
+import { explainIdleReplication } from '../../core/cluster/guest-state.ts'
+import { listHostsWithNodes, listNodeNamesForHosts } from '../../core/cluster/host-matching.ts'
 import type { ClusterModel } from '../../core/cluster/model-types.ts'
 import { isManagedElsewhere } from '../../core/power/managed-elsewhere.ts'
 import type { State } from '../../core/state/types.ts'
@@ -32,7 +32,7 @@ function collectGuests({ cluster, guests, backups, at }: ClusterModel, put: Samp
 function nodesInMaintenance({ cluster, nodes }: ClusterModel, state: State): readonly string[] {
   const hosts = state.policy.hosts.filter((host) => host.cluster === cluster)
   const names = hosts.filter((host) => isManagedElsewhere(state, host)).map(({ name }) => name)
-  return nodesOfHosts(names, nodes, matchedHosts(state, cluster))
+  return listNodeNamesForHosts(names, nodes, listHostsWithNodes(state, cluster))
 }
 
 function collectReplication(model: ClusterModel, nodesExpectedDown: readonly string[], put: SampleRecorder): void {
@@ -42,7 +42,7 @@ function collectReplication(model: ClusterModel, nodesExpectedDown: readonly str
     // Replication jobs that are disabled or being removed are omitted, because alert rules on them would fire forever.
     if (idle !== undefined) continue
     const labels = { cluster, job: id }
-    const isOnHold = whyNotReplicated(job, model, nodesExpectedDown) !== undefined
+    const isOnHold = explainIdleReplication(job, model, nodesExpectedDown) !== undefined
     put('proxmox_watchdog_cluster_replication_on_hold', labels, asNumber(isOnHold))
     if (fresh) put('proxmox_watchdog_cluster_replication_failures', labels, failures)
     // The age of the last sync is exported even from stale data, so that it keeps growing while the job cannot be read.

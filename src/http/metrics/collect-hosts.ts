@@ -1,15 +1,15 @@
 import type { Device, Outlet } from '../../api/power.ts'
-import { largest } from '../../core/long-lists.ts'
+import { maxValue } from '../../core/large-arrays.ts'
 import { isManagedElsewhere } from '../../core/power/managed-elsewhere.ts'
-import { lastMeasuredMs, lastProofOf } from '../../core/queries/proofs.ts'
+import { findLatestProof, lastMeasuredMs } from '../../core/queries/proofs.ts'
 import type { Verdict } from '../../core/state/features/evidence.ts'
 import type { OperationPhase, OutletStep, PowerOperation } from '../../core/state/features/power.ts'
 import type { HostPolicy } from '../../core/state/policy.ts'
 import type { State } from '../../core/state/types.ts'
-import type { At } from '../../core/time.ts'
-import type { ProbeStat } from '../../ports/daemon.ts'
-import { msUntilDue } from '../views/moments.ts'
-import { devicesOf, outletsOf } from '../views/power.ts'
+import type { Instant } from '../../core/time.ts'
+import type { ProbeStats } from '../../ports/daemon.ts'
+import { listDeviceViews, listOutletViews } from '../views/power.ts'
+import { msUntilDue } from '../views/timestamps.ts'
 import { asNumber, type SampleRecorder } from './table.ts'
 
 const VERDICTS: readonly Verdict[] = ['up', 'wedged', 'down', 'unknown']
@@ -20,16 +20,16 @@ export function collectHosts(state: State, put: SampleRecorder): void {
 
 function collectHost(host: HostPolicy, state: State, put: SampleRecorder): void {
   const labels = { host: host.name, cluster: host.cluster }
-  const known = state.hostsNow[host.name]
+  const hostStatus = state.hostsNow[host.name]
   const record = state.hosts[host.name]
-  const verdict = known?.verdict ?? 'unknown'
+  const verdict = hostStatus?.verdict ?? 'unknown'
   put('proxmox_watchdog_host_up', labels, asNumber(verdict === 'up'))
-  for (const each of VERDICTS) {
-    put('proxmox_watchdog_host_verdict', { ...labels, verdict: each }, asNumber(each === verdict))
+  for (const candidate of VERDICTS) {
+    put('proxmox_watchdog_host_verdict', { ...labels, verdict: candidate }, asNumber(candidate === verdict))
   }
-  put('proxmox_watchdog_host_consecutive_failures', labels, known?.failures ?? 0)
-  if (known?.lastLifeAt !== undefined) {
-    put('proxmox_watchdog_host_last_life_timestamp_seconds', labels, known.lastLifeAt.wallMs / 1000)
+  put('proxmox_watchdog_host_consecutive_failures', labels, hostStatus?.failures ?? 0)
+  if (hostStatus?.lastLifeAt !== undefined) {
+    put('proxmox_watchdog_host_last_life_timestamp_seconds', labels, hostStatus.lastLifeAt.wallMs / 1000)
   }
   put('proxmox_watchdog_host_hands_off', labels, asNumber(isManagedElsewhere(state, host)))
   put('proxmox_watchdog_host_outage_power_cycles', labels, record?.outage?.cycles ?? 0)
@@ -37,17 +37,17 @@ function collectHost(host: HostPolicy, state: State, put: SampleRecorder): void 
   put('proxmox_watchdog_host_lockout', labels, asNumber(record?.lockout !== undefined))
   put('proxmox_watchdog_host_mapping_suspect', labels, asNumber(record?.mappingSuspect !== undefined))
   if (host.levels.length > 0) {
-    const provedMs = lastProofOf(state, host)?.at.wallMs ?? 0
+    const provedMs = findLatestProof(state, host)?.at.wallMs ?? 0
     put('proxmox_watchdog_host_recovery_proved_timestamp_seconds', labels, provedMs / 1000)
   }
   const bootMs = lastMeasuredMs(state, host.name, 'bootMs')
   if (bootMs !== undefined) put('proxmox_watchdog_host_recovery_boot_seconds', labels, bootMs / 1000)
-  for (const guard of new Set(known?.refusals.map((refusal) => refusal.code) ?? [])) {
+  for (const guard of new Set(hostStatus?.refusals.map((refusal) => refusal.code) ?? [])) {
     put('proxmox_watchdog_guard_holding', { ...labels, guard }, 1)
   }
 }
 
-export function collectProbes(state: State, stats: readonly ProbeStat[], put: SampleRecorder): void {
+export function collectProbes(state: State, stats: readonly ProbeStats[], put: SampleRecorder): void {
   const clusters = new Map(state.policy.hosts.map((host) => [host.name, host.cluster]))
   for (const stat of stats) {
     const cluster = clusters.get(stat.target)
@@ -55,12 +55,14 @@ export function collectProbes(state: State, stats: readonly ProbeStat[], put: Sa
     if (stat.of === 'host' && cluster !== undefined) collectProbe(stat, cluster, put)
   }
   for (const { name } of state.policy.references) {
-    const asked = stats.filter((stat) => stat.of === 'reference' && stat.target === name && stat.last !== undefined)
-    if (asked.length === 0) continue
+    const referenceStats = stats.filter(
+      (stat) => stat.of === 'reference' && stat.target === name && stat.last !== undefined,
+    )
+    if (referenceStats.length === 0) continue
     put(
       'proxmox_watchdog_reference_up',
       { reference: name },
-      asNumber(asked.some((stat) => stat.last?.says === 'life')),
+      asNumber(referenceStats.some((stat) => stat.last?.says === 'life')),
     )
   }
   const round = state.roundNow.now
@@ -70,7 +72,7 @@ export function collectProbes(state: State, stats: readonly ProbeStat[], put: Sa
   }
 }
 
-function collectProbe(stat: ProbeStat, cluster: string, put: SampleRecorder): void {
+function collectProbe(stat: ProbeStats, cluster: string, put: SampleRecorder): void {
   const labels = { host: stat.target, cluster, channel: stat.channel, kind: stat.kind }
   if (stat.last !== undefined) {
     put('proxmox_watchdog_probe_success', labels, asNumber(stat.last.says === 'life'))
@@ -85,9 +87,9 @@ const OPERATION_KINDS: readonly PowerOperation['kind'][] = ['cycle', 'off', 'on'
 const OPERATION_PHASES: readonly OperationPhase[] = ['checking', 'all-off', 'holding', 'all-on', 'stuck']
 const OUTLET_STEPS: readonly OutletStep[] = ['planned', 'arming', 'turning-off', 'off', 'turning-on', 'settling', 'on']
 
-export function collectPower(state: State, now: At, put: SampleRecorder): void {
-  for (const outlet of outletsOf(state, now)) collectOutlet(outlet, put)
-  for (const device of devicesOf(state, now)) collectDevice(device, put)
+export function collectPower(state: State, now: Instant, put: SampleRecorder): void {
+  for (const outlet of listOutletViews(state, now)) collectOutlet(outlet, put)
+  for (const device of listDeviceViews(state, now)) collectDevice(device, put)
   collectOperations(Object.values(state.operations), now, put)
 }
 
@@ -117,19 +119,19 @@ function collectDevice(device: Device, put: SampleRecorder): void {
   }
 }
 
-function collectOperations(operations: readonly PowerOperation[], now: At, put: SampleRecorder): void {
+function collectOperations(operations: readonly PowerOperation[], now: Instant, put: SampleRecorder): void {
   for (const kind of OPERATION_KINDS) {
     for (const barrier of OPERATION_PHASES) {
       const count = operations.filter((operation) => operation.kind === kind && operation.phase === barrier).length
       put('proxmox_watchdog_power_operations', { kind, barrier }, count)
     }
   }
-  const legs = operations.flatMap((operation) => operation.outlets)
+  const outlets = operations.flatMap((operation) => operation.outlets)
   for (const step of OUTLET_STEPS) {
-    put('proxmox_watchdog_power_operation_outlets', { step }, legs.filter((leg) => leg.step === step).length)
+    put('proxmox_watchdog_power_operation_outlets', { step }, outlets.filter((outlet) => outlet.step === step).length)
   }
   const overdueMs = operations.map((operation) =>
     operation.mustBeOnBy === undefined ? 0 : -msUntilDue(operation.mustBeOnBy, now),
   )
-  put('proxmox_watchdog_power_operation_on_overdue_seconds', {}, largest(overdueMs) / 1000)
+  put('proxmox_watchdog_power_operation_on_overdue_seconds', {}, maxValue(overdueMs) / 1000)
 }

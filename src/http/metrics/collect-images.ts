@@ -5,11 +5,11 @@ export function collectImages(check: ImageCheck | undefined, put: SampleRecorder
   if (check === undefined) return
   put('proxmox_watchdog_image_check_timestamp_seconds', {}, check.checkedMs / 1_000)
   put('proxmox_watchdog_image_check_unread', {}, check.report.unread.length)
-  for (const checked of check.report.images) {
-    const { image, why, updatesUnknown } = checked
+  for (const imageResult of check.report.images) {
+    const { image, why, updatesUnknown } = imageResult
     for (const state of IMAGE_STATES)
-      put('proxmox_watchdog_image_state', { image, state }, asNumber(checked.state === state))
+      put('proxmox_watchdog_image_state', { image, state }, asNumber(imageResult.state === state))
     if (why === undefined && updatesUnknown === undefined)
-      put('proxmox_watchdog_image_update_available', { image }, asNumber(hasUpdate(checked)))
+      put('proxmox_watchdog_image_update_available', { image }, asNumber(hasUpdate(imageResult)))
   }
 }

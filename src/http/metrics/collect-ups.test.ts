@@ -4,14 +4,14 @@ import { healthySiteState } from '../../../test/faces/situation.ts'
 import { onBattery, outageOf, UPS } from '../../../test/faces/ups-situation.ts'
 import type { State } from '../../core/state/types.ts'
 import type { UpsControl } from '../../ports/ups.ts'
-import { labelText } from '../metric-text.ts'
+import { formatLabels } from '../metric-text.ts'
 import { collectUps, renderNutMetrics } from './collect-ups.ts'
 import type { SampleRecorder } from './table.ts'
 
 function samples(state: State): Record<string, number> {
   const found: Record<string, number> = {}
   const put: SampleRecorder = (name, labels, value) => {
-    found[`${name.replace('proxmox_watchdog_', '')}${labelText(labels)}`] = value
+    found[`${name.replace('proxmox_watchdog_', '')}${formatLabels(labels)}`] = value
   }
   collectUps(state, NOON, put)
   return found

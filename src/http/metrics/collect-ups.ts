@@ -1,21 +1,21 @@
 import {
   activePowerOutage,
+  getPowerSource,
+  getStatusReading,
   hasFreshStatus,
-  powerSourceOf,
   reportsOutputOff,
-  statusReadingOf,
 } from '../../core/queries/supply.ts'
 import type { OutageHostStep, PowerOutage } from '../../core/state/features/ups.ts'
 import type { State } from '../../core/state/types.ts'
 import type { UpsPolicy } from '../../core/state/ups-policy.ts'
-import { type At, elapsedMs } from '../../core/time.ts'
-import { planRisks } from '../../core/ups/risks.ts'
-import { batteryBudgetOf } from '../../core/ups/timing/budget.ts'
+import { elapsedMs, type Instant } from '../../core/time.ts'
+import { listPlanRisks } from '../../core/ups/risks.ts'
+import { computeBatteryBudget } from '../../core/ups/timing/budget.ts'
 import type { UpsControl } from '../../ports/ups.ts'
-import { labelText, MetricText } from '../metric-text.ts'
+import { formatLabels, MetricText } from '../metric-text.ts'
 import { asNumber, type SampleRecorder } from './table.ts'
 
-const OUTAGE_STAGES: readonly PowerOutage['phase'][] = ['on-battery', 'returning']
+const OUTAGE_PHASES: readonly PowerOutage['phase'][] = ['on-battery', 'returning']
 const OUTAGE_HOST_STEPS: readonly OutageHostStep[] = [
   'running',
   'preparing',
@@ -27,63 +27,64 @@ const OUTAGE_HOST_STEPS: readonly OutageHostStep[] = [
   'on',
 ]
 
-export function collectUps(state: State, now: At, put: SampleRecorder): void {
+export function collectUps(state: State, now: Instant, put: SampleRecorder): void {
   const { ups } = state.policy
   if (ups === undefined) return
   for (const { name } of ups.units) collectUpsUnit(state, ups, name, now, put)
-  put('proxmox_watchdog_power_plan_obstacles', {}, planRisks(state, ups).filter(({ grave }) => grave).length)
-  const live = activePowerOutage(state)
-  for (const phase of OUTAGE_STAGES) put('proxmox_watchdog_power_failure', { phase }, asNumber(live?.phase === phase))
-  const lastedMs = live === undefined ? 0 : elapsedMs(live.startedAt, now)
-  put('proxmox_watchdog_power_failure_seconds', {}, lastedMs / 1_000)
-  const isStuck = live?.phase === 'returning' && live.notBackReported === true
+  put('proxmox_watchdog_power_plan_obstacles', {}, listPlanRisks(state, ups).filter(({ grave }) => grave).length)
+  const outage = activePowerOutage(state)
+  for (const phase of OUTAGE_PHASES) put('proxmox_watchdog_power_failure', { phase }, asNumber(outage?.phase === phase))
+  const durationMs = outage === undefined ? 0 : elapsedMs(outage.startedAt, now)
+  put('proxmox_watchdog_power_failure_seconds', {}, durationMs / 1_000)
+  const isStuck = outage?.phase === 'returning' && outage.notBackReported === true
   put('proxmox_watchdog_power_failure_return_stuck', {}, asNumber(isStuck))
   for (const { name } of ups.stages) {
-    const begunAt = live?.stages.find((stage) => stage.name === name)?.begunAt
+    const begunAt = outage?.stages.find((stage) => stage.name === name)?.begunAt
     put('proxmox_watchdog_power_failure_stage_begun', { stage: name }, asNumber(begunAt !== undefined))
   }
-  for (const { host } of ups.hosts) collectHost(state, live, host, put)
+  for (const { host } of ups.hosts) collectHost(state, outage, host, put)
 }
 
-function collectUpsUnit(state: State, policy: UpsPolicy, name: string, now: At, put: SampleRecorder): void {
+function collectUpsUnit(state: State, policy: UpsPolicy, name: string, now: Instant, put: SampleRecorder): void {
   const labels = { ups: name }
-  const unit = policy.units.find((each) => each.name === name)
+  const unit = policy.units.find((candidate) => candidate.name === name)
   const row = state.upsUnits[name]
-  const known = state.upsNow[name]
+  const upsStatus = state.upsNow[name]
   if (unit === undefined) return
-  put('proxmox_watchdog_ups_heard', labels, asNumber(hasFreshStatus(state, unit, now) || reportsOutputOff(known)))
-  if (known?.heard !== undefined) {
-    put('proxmox_watchdog_ups_heard_age_seconds', labels, elapsedMs(known.heard.at, now) / 1_000)
+  put('proxmox_watchdog_ups_heard', labels, asNumber(hasFreshStatus(state, unit, now) || reportsOutputOff(upsStatus)))
+  if (upsStatus?.heard !== undefined) {
+    put('proxmox_watchdog_ups_heard_age_seconds', labels, elapsedMs(upsStatus.heard.at, now) / 1_000)
   }
-  const supply = powerSourceOf(state, unit, now)
+  const supply = getPowerSource(state, unit, now)
   if (supply !== 'unknown') {
-    const isOn = supply === 'battery'
-    put('proxmox_watchdog_ups_on_battery', labels, asNumber(isOn))
-    const lastedMs = isOn && row !== undefined ? elapsedMs(row.since, now) : 0
-    put('proxmox_watchdog_ups_on_battery_seconds', labels, lastedMs / 1_000)
+    const isOnBattery = supply === 'battery'
+    put('proxmox_watchdog_ups_on_battery', labels, asNumber(isOnBattery))
+    const durationMs = isOnBattery && row !== undefined ? elapsedMs(row.since, now) : 0
+    put('proxmox_watchdog_ups_on_battery_seconds', labels, durationMs / 1_000)
   }
   if (row !== undefined) {
     put('proxmox_watchdog_ups_low_battery', labels, asNumber(row.low))
     put('proxmox_watchdog_ups_forced_shutdown', labels, asNumber(row.fsd === 'ordered'))
   }
-  const words = statusReadingOf(known)
-  if (words !== undefined) put('proxmox_watchdog_ups_test_failed', labels, asNumber(words.testFailed !== undefined))
-  put('proxmox_watchdog_ups_login_refused', labels, asNumber(known?.reading.loginRefused !== undefined))
-  const budget = batteryBudgetOf(state, policy, name)
-  if (budget !== undefined) put('proxmox_watchdog_ups_budget_need_seconds', labels, budget.needMs / 1_000)
+  const statusReading = getStatusReading(upsStatus)
+  if (statusReading !== undefined)
+    put('proxmox_watchdog_ups_test_failed', labels, asNumber(statusReading.testFailed !== undefined))
+  put('proxmox_watchdog_ups_login_refused', labels, asNumber(upsStatus?.reading.loginRefused !== undefined))
+  const budget = computeBatteryBudget(state, policy, name)
+  if (budget !== undefined) put('proxmox_watchdog_ups_budget_need_seconds', labels, budget.requiredMs / 1_000)
   if (budget?.marginMs !== undefined) {
     put('proxmox_watchdog_ups_budget_margin_seconds', labels, budget.marginMs / 1_000)
   }
 }
 
-function collectHost(state: State, live: PowerOutage | undefined, host: string, put: SampleRecorder): void {
+function collectHost(state: State, outage: PowerOutage | undefined, host: string, put: SampleRecorder): void {
   const cluster = state.policy.hosts.find(({ name }) => name === host)?.cluster ?? ''
-  const part = live?.hosts[host]
-  const step = part?.step ?? 'running'
-  for (const each of OUTAGE_HOST_STEPS) {
-    put('proxmox_watchdog_power_failure_host_step', { host, cluster, step: each }, asNumber(each === step))
+  const hostProgress = outage?.hosts[host]
+  const step = hostProgress?.step ?? 'running'
+  for (const candidate of OUTAGE_HOST_STEPS) {
+    put('proxmox_watchdog_power_failure_host_step', { host, cluster, step: candidate }, asNumber(candidate === step))
   }
-  const isMissing = part?.lateReported === true && step === 'starting'
+  const isMissing = hostProgress?.lateReported === true && step === 'starting'
   put('proxmox_watchdog_power_failure_host_not_back', { host, cluster }, asNumber(isMissing))
 }
 
@@ -110,20 +111,23 @@ const IDENTIFIER_VARIABLE = /\.(?:serial|id|macaddr|firmware|date|part|productid
  * Renders UPS readings under the names and labels of DRuggeri's nut_exporter, so that its dashboards work. It writes
  * each numeric NUT variable, `ups_status` by flag, and `device_info`. A UPS that is not responding is omitted.
  */
-export function renderNutMetrics(state: State, now: At, control: UpsControl | undefined): string {
+export function renderNutMetrics(state: State, now: Instant, control: UpsControl | undefined): string {
   if (control === undefined) return ''
   const families = new Map<string, { readonly help: string; readonly samples: [string, number][] }>()
   const put = (name: string, help: string, labels: Readonly<Record<string, string>>, value: number) => {
     const family = families.get(name) ?? { help, samples: [] }
-    family.samples.push([labelText(labels), value])
+    family.samples.push([formatLabels(labels), value])
     families.set(name, family)
   }
   for (const unit of state.policy.ups?.units ?? []) {
-    const known = state.upsNow[unit.name]
-    const words = statusReadingOf(known)
-    if (words === undefined ? !hasFreshStatus(state, unit, now) : elapsedMs(words.at, now) > unit.deadMs) continue
+    const upsStatus = state.upsNow[unit.name]
+    const statusReading = getStatusReading(upsStatus)
+    if (
+      statusReading === undefined ? !hasFreshStatus(state, unit, now) : elapsedMs(statusReading.at, now) > unit.deadMs
+    )
+      continue
     const variables = control.variables(unit.name)
-    const status = (words ?? known?.heard)?.status ?? []
+    const status = (statusReading ?? upsStatus?.heard)?.status ?? []
     for (const flag of new Set([...UPS_STATUS_FLAGS, ...status])) {
       put(
         'ups_status',
@@ -136,12 +140,12 @@ export function renderNutMetrics(state: State, now: At, control: UpsControl | un
     const seen = new Set<string>()
     for (const [name, text] of Object.entries(variables)) {
       const value = IDENTIFIER_VARIABLE.test(name) || text.trim() === '' ? Number.NaN : Number(text)
-      const safe = name.replaceAll(/[.-]/g, '_')
+      const metricName = name.replaceAll(/[.-]/g, '_')
       // Skip variables that are not numeric or whose metric name is invalid or already used, because one bad sample
       // would fail the whole scrape.
-      if (!Number.isFinite(value) || !/^\w+$/.test(safe) || seen.has(safe)) continue
-      seen.add(safe)
-      put(safe, `Value of the NUT variable ${name}.`, { ups: unit.name }, value)
+      if (!Number.isFinite(value) || !/^\w+$/.test(metricName) || seen.has(metricName)) continue
+      seen.add(metricName)
+      put(metricName, `Value of the NUT variable ${name}.`, { ups: unit.name }, value)
     }
   }
   return renderMetricFamilies(families)

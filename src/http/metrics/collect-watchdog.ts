@@ -1,9 +1,9 @@
 import { EVENT_CODES } from '../../core/codes.ts'
-import { modeOf } from '../../core/state/initial.ts'
+import { getEffectiveMode } from '../../core/state/initial.ts'
 import type { Event, State } from '../../core/state/types.ts'
 import type { Daemon } from '../../ports/daemon.ts'
 import type { PairStatus } from '../../ports/pair.ts'
-import { storeWritable } from '../views/status.ts'
+import { isStoreWritable } from '../views/status.ts'
 import { asNumber, type SampleRecorder } from './table.ts'
 
 export function collectWatchdog(daemon: Daemon, put: SampleRecorder): void {
@@ -12,11 +12,11 @@ export function collectWatchdog(daemon: Daemon, put: SampleRecorder): void {
   put('proxmox_watchdog_last_round_timestamp_seconds', {}, (health.lastRoundAt?.wallMs ?? 0) / 1000)
   put('proxmox_watchdog_rounds_total', {}, health.rounds)
   put('proxmox_watchdog_rounds_late_total', {}, health.lateRounds)
-  put('proxmox_watchdog_store_writable', {}, asNumber(storeWritable(daemon)))
+  put('proxmox_watchdog_store_writable', {}, asNumber(isStoreWritable(daemon)))
   put('proxmox_watchdog_live', {}, asNumber(health.live))
-  const mode = modeOf(daemon.state())
-  for (const each of ['dry-run', 'act']) {
-    put('proxmox_watchdog_mode_info', { mode: each }, asNumber(each === mode))
+  const mode = getEffectiveMode(daemon.state())
+  for (const candidate of ['dry-run', 'act']) {
+    put('proxmox_watchdog_mode_info', { mode: candidate }, asNumber(candidate === mode))
   }
   put('proxmox_watchdog_build_info', { version: daemon.about.version, node: process.version }, 1)
   put('process_start_time_seconds', {}, daemon.about.startedAt.wallMs / 1000)
@@ -27,20 +27,20 @@ export function collectWatchdog(daemon: Daemon, put: SampleRecorder): void {
 }
 
 function collectInstances(
-  { role, leader, trouble, uncopiedRows, transactionMs, instances }: PairStatus,
+  { role, leader, trouble, unreplicatedRowCount, transactionMs, instances }: PairStatus,
   put: SampleRecorder,
 ): void {
   put('proxmox_watchdog_pair_leader', {}, asNumber(role === 'leader'))
   put('proxmox_watchdog_pair_etcd_up', {}, asNumber(trouble === undefined))
-  put('proxmox_watchdog_pair_uncopied_rows', {}, uncopiedRows)
+  put('proxmox_watchdog_pair_uncopied_rows', {}, unreplicatedRowCount)
   if (transactionMs !== undefined) put('proxmox_watchdog_pair_transaction_seconds', {}, transactionMs / 1000)
   if (leader?.since !== undefined) {
     put('proxmox_watchdog_pair_leader_since_timestamp_seconds', { leader: leader.name }, leader.since.wallMs / 1000)
   }
-  for (const { name: vantage, role, sightings } of instances) {
+  for (const { name: vantage, role, hostVerdicts } of instances) {
     if (trouble === undefined)
       put('proxmox_watchdog_pair_instance_up', { vantage }, asNumber(role !== 'not-responding'))
-    for (const [host, { verdict, answerMs, loss }] of Object.entries(sightings)) {
+    for (const [host, { verdict, answerMs, loss }] of Object.entries(hostVerdicts)) {
       const labels = { vantage, host }
       put('proxmox_watchdog_vantage_host_up', labels, asNumber(verdict === 'up'))
       put('proxmox_watchdog_vantage_loss_ratio', labels, loss)

@@ -1,4 +1,4 @@
-const instanceHostLabels = ['vantage', 'host'] as const
+const INSTANCE_HOST_LABELS = ['vantage', 'host'] as const
 
 /** The metrics about redundant instances. They have no samples if the instance runs alone. */
 export const INSTANCE_METRICS = {
@@ -35,16 +35,16 @@ export const INSTANCE_METRICS = {
   proxmox_watchdog_vantage_host_up: {
     type: 'gauge',
     help: 'Whether the host is up according to the probes of the given watchdog instance.',
-    labels: instanceHostLabels,
+    labels: INSTANCE_HOST_LABELS,
   },
   proxmox_watchdog_vantage_latency_seconds: {
     type: 'gauge',
     help: 'Fastest response time from the host when the given watchdog instance last checked it.',
-    labels: instanceHostLabels,
+    labels: INSTANCE_HOST_LABELS,
   },
   proxmox_watchdog_vantage_loss_ratio: {
     type: 'gauge',
     help: 'Fraction of the last 20 checks in which the given watchdog instance received no reply from the host.',
-    labels: instanceHostLabels,
+    labels: INSTANCE_HOST_LABELS,
   },
 } as const

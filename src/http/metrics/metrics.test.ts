@@ -251,7 +251,7 @@ describe('metrics', () => {
     expect(lines(failed, 'drill_leg_latency_seconds')).toContain('drill_leg_latency_seconds{channel="phone"} 0.812')
     alerting({ drill: { startedMs: started * 1000, ok: true, legs: [] } })
     expect(lines(await scrape(), 'drill_last_success_age_seconds')).toEqual(['drill_last_success_age_seconds 21600'])
-    alerting({ drill: undefined, drillOkMs: undefined, drillDueMs: undefined })
+    alerting({ drill: undefined, lastSuccessfulDrillMs: undefined, drillDueMs: undefined })
     expect(await scrape()).not.toMatch(/^proxmox_watchdog_drill/m)
   })
 

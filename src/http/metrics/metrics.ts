@@ -1,6 +1,6 @@
 import type { Daemon } from '../../ports/daemon.ts'
-import { labelText, MetricText } from '../metric-text.ts'
-import { checkedSourcesOf } from '../views/checks.ts'
+import { formatLabels, MetricText } from '../metric-text.ts'
+import { listCheckedSources } from '../views/checks.ts'
 import { currentClusters } from '../views/cluster-models.ts'
 import { collectAlerts } from './collect-alerts.ts'
 import { collectChecks } from './collect-checks.ts'
@@ -10,7 +10,7 @@ import { collectImages } from './collect-images.ts'
 import { collectPatching, collectUpdates } from './collect-updates.ts'
 import { collectUps, renderNutMetrics } from './collect-ups.ts'
 import { collectWatchdog, EventCounters } from './collect-watchdog.ts'
-import { cacheSlowRender } from './spared.ts'
+import { cacheSlowRender } from './render-cache.ts'
 import { METRICS, type Metric } from './table.ts'
 
 export type Metrics = {
@@ -22,13 +22,13 @@ export type Metrics = {
 
 export function createMetrics(daemon: Daemon): Metrics {
   const counters = new EventCounters(daemon)
-  const text = cacheSlowRender(
+  const renderCached = cacheSlowRender(
     () => renderAllMetrics(daemon, counters),
     () => daemon.now().monoMs,
   )
   return {
     contentType: 'text/plain; version=0.0.4; charset=utf-8',
-    scrape: async () => text(),
+    scrape: async () => renderCached(),
     close: () => counters.close(),
   }
 }
@@ -51,8 +51,8 @@ function renderAllMetrics(daemon: Daemon, counters: EventCounters): string {
   collectWatchdog(daemon, put)
   collectImages(daemon.images?.(), put)
   counters.collect(state, put)
-  for (const seen of currentClusters(daemon)) collectCluster(seen, state, put)
-  for (const source of checkedSourcesOf(daemon)) collectChecks(source, put)
+  for (const cluster of currentClusters(daemon)) collectCluster(cluster, state, put)
+  for (const source of listCheckedSources(daemon)) collectChecks(source, put)
   return `${families}${renderNutMetrics(state, now, daemon.upsControl?.())}`
 }
 
@@ -71,7 +71,7 @@ class MetricFamilies {
       samples = new MetricText()
       this.#samples.set(name, samples)
     }
-    if (this.#lastLabels?.labels !== labels) this.#lastLabels = { labels, text: labelText(labels) }
+    if (this.#lastLabels?.labels !== labels) this.#lastLabels = { labels, text: formatLabels(labels) }
     samples.sample(name, this.#lastLabels.text, value)
   }
 
@@ -81,13 +81,13 @@ class MetricFamilies {
    */
   toString(): string {
     const text = new MetricText()
-    for (const [name, { type, help, formerly }] of Object.entries<Metric>(METRICS)) {
+    for (const [name, { type, help, formerName }] of Object.entries<Metric>(METRICS)) {
       text.family(name, type, help)
       const samples = this.#samples.get(name)
       if (samples !== undefined) text.append(samples)
-      if (formerly === undefined) continue
-      text.family(formerly, type, `Former name of ${name}.`)
-      text.lines(samples?.toString().replaceAll(name, formerly) ?? '')
+      if (formerName === undefined) continue
+      text.family(formerName, type, `Former name of ${name}.`)
+      text.lines(samples?.toString().replaceAll(name, formerName) ?? '')
     }
     return text.toString()
   }

@@ -2,10 +2,10 @@ import { METRICS, type Metric } from './table.ts'
 
 /** Returns the full text of docs/metrics.md. */
 export function renderMetricsReference(): string {
-  const rows = Object.entries<Metric>(METRICS).map(([name, { type, help, labels, formerly }]) => {
-    const former = formerly === undefined ? '' : ` Also served under its former name, \`${formerly}\`.`
-    const list = labels.map((label) => `\`${label}\``).join(', ')
-    return `| \`${name}\` | ${type} | ${list} | ${help}${former} |`
+  const rows = Object.entries<Metric>(METRICS).map(([name, { type, help, labels, formerName }]) => {
+    const formerNameNote = formerName === undefined ? '' : ` Also served under its former name, \`${formerName}\`.`
+    const labelList = labels.map((label) => `\`${label}\``).join(', ')
+    return `| \`${name}\` | ${type} | ${labelList} | ${help}${formerNameNote} |`
   })
   return `# Metrics
 

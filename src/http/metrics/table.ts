@@ -11,7 +11,7 @@ export type Metric = {
    * The name of the metric in an earlier release. Its series are exported under both names, so avoid this for per-host
    * metrics.
    */
-  readonly formerly?: string
+  readonly formerName?: string
 }
 
 const NODE_LABELS = ['cluster', 'node'] as const
@@ -319,19 +319,19 @@ const FIXED_METRICS = {
     labels: POWER_DEVICE_LABELS,
   },
   proxmox_watchdog_power_operations: {
-    formerly: 'proxmox_watchdog_plans',
+    formerName: 'proxmox_watchdog_plans',
     type: 'gauge',
     help: 'Number of power operations in progress, by kind and phase (the barrier label).',
     labels: ['kind', 'barrier'],
   },
   proxmox_watchdog_power_operation_outlets: {
-    formerly: 'proxmox_watchdog_plan_outlets',
+    formerName: 'proxmox_watchdog_plan_outlets',
     type: 'gauge',
     help: 'Number of outlets that are being switched on or off, by the current step of the operation.',
     labels: ['step'],
   },
   proxmox_watchdog_power_operation_on_overdue_seconds: {
-    formerly: 'proxmox_watchdog_plan_on_overdue_seconds',
+    formerName: 'proxmox_watchdog_plan_on_overdue_seconds',
     type: 'gauge',
     help: 'Longest time that any outlet has stayed off after it was due to be turned back on, or 0 if none is overdue.',
     labels: NO_LABELS,
@@ -561,4 +561,4 @@ type LabelsOf<Name extends MetricName> = Readonly<Record<(typeof FIXED_METRICS)[
 /** Records one sample of a metric. The compiler checks the labels against the table. */
 export type SampleRecorder = <Name extends MetricName>(name: Name, labels: LabelsOf<Name>, value: number) => void
 
-export const asNumber = (yes: boolean): number => (yes ? 1 : 0)
+export const asNumber = (value: boolean): number => (value ? 1 : 0)

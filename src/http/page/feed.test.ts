@@ -3,10 +3,10 @@ import fc from 'fast-check'
 import { afterEach, beforeEach, expect, test, vi } from 'vitest'
 import { FakeDaemon } from '../../../test/faces/fake-daemon.ts'
 import { powerCyclingState } from '../../../test/faces/situation.ts'
-import { applyUpdate, HEARTBEAT_MS, type Overview, type OverviewUpdate } from '../../api/page.ts'
-import { OverviewTracker } from './changes.ts'
+import { applyUpdate, type Overview, type OverviewUpdate, STREAM_HEARTBEAT_MS } from '../../api/page.ts'
 import { MAX_STALL_MS, OverviewFeed } from './feed.ts'
 import { createOverviewBuilder } from './overview.ts'
+import { OverviewTracker } from './overview-tracker.ts'
 
 beforeEach(() => void vi.useFakeTimers())
 afterEach(() => void vi.useRealTimers())
@@ -15,8 +15,8 @@ const pass = (ms: number) => vi.advanceTimersByTimeAsync(ms)
 function site() {
   const daemon = new FakeDaemon()
   const overview = vi.fn(createOverviewBuilder(daemon))
-  const onFault = vi.fn()
-  const feed = new OverviewFeed({ overview, wallMs: Date.now, onFault })
+  const onInternalError = vi.fn()
+  const dispatch = new OverviewFeed({ overview, wallMs: Date.now, onInternalError })
   const open = (stalls = false) => {
     const updates: OverviewUpdate[] = []
     const out = new Writable({
@@ -26,10 +26,10 @@ function site() {
         if (!stalls) done()
       },
     })
-    feed.follow(out, undefined, () => true)
+    dispatch.follow(out, undefined, () => true)
     return { out, updates }
   }
-  return { daemon, overview, onFault, feed, open }
+  return { daemon, overview, onInternalError, dispatch, open }
 }
 
 test('a change is computed once and reaches fifty pages within a second, as only the changed rows', async () => {
@@ -45,7 +45,7 @@ test('a change is computed once and reaches fifty pages within a second, as only
 test('an idle stream sends only the time, and the feed stops when the last page closes', async () => {
   const { overview, open } = site()
   const { out, updates } = open()
-  await pass(HEARTBEAT_MS)
+  await pass(STREAM_HEARTBEAT_MS)
   expect(updates[1]).toEqual({ version: updates[0]?.version, now: expect.any(Number) })
   out.destroy()
   overview.mockClear()
@@ -67,11 +67,11 @@ test('no data is buffered for a stalled client, and it is eventually disconnecte
 })
 
 test('an internal error ends the streams instead of leaving them looking healthy, and a new stream works', async () => {
-  const { overview, onFault, open } = site()
+  const { overview, onInternalError, open } = site()
   const { out } = open()
   overview.mockRejectedValueOnce(new Error('broken'))
   await pass(1_000)
-  expect([out.writableEnded, onFault.mock.calls.length]).toEqual([true, 1])
+  expect([out.writableEnded, onInternalError.mock.calls.length]).toEqual([true, 1])
   const { updates } = open()
   await pass(1)
   expect(updates[0]?.sections?.headline?.tone).toBe('ok')

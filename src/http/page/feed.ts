@@ -1,7 +1,7 @@
 import type { Writable } from 'node:stream'
-import { HEARTBEAT_MS, type Overview, type OverviewUpdate } from '../../api/page.ts'
-import { eventFrame } from '../server-sent-events.ts'
-import { OverviewTracker } from './changes.ts'
+import { type Overview, type OverviewUpdate, STREAM_HEARTBEAT_MS } from '../../api/page.ts'
+import { formatEventFrame } from '../server-sent-events.ts'
+import { OverviewTracker } from './overview-tracker.ts'
 
 export const MAX_PAGE_STREAMS = 100
 /** A client that reads nothing for this long is disconnected. Nothing more is written to it while it is stalled. */
@@ -13,25 +13,25 @@ export const REFRESH_INTERVAL_MS = 500
  */
 const IDLE_FACTOR = 4
 
-export type FeedOptions = {
+export type OverviewFeedDeps = {
   readonly overview: () => Promise<Overview>
   readonly wallMs: () => number
-  readonly onFault?: (error: unknown) => void
+  readonly onInternalError?: (error: unknown) => void
 }
 
-type FeedSubscriber = { readonly out: Writable; readonly mayRead: () => boolean; version?: string; sentMs: number }
+type FeedSubscriber = { readonly out: Writable; readonly mayRead: () => boolean; version?: string; lastSentMs: number }
 
 /** Keeps every open page up to date from one shared overview. It is idle while no page is open. */
 export class OverviewFeed {
-  readonly #options: FeedOptions
+  readonly #deps: OverviewFeedDeps
   readonly #tracker = new OverviewTracker()
   readonly #subscribers = new Set<FeedSubscriber>()
   #timer: NodeJS.Timeout | undefined
   #lastRefresh: Promise<void> = Promise.resolve()
   #nextRefreshMs = 0
 
-  constructor(parts: FeedOptions) {
-    this.#options = parts
+  constructor(deps: OverviewFeedDeps) {
+    this.#deps = deps
   }
 
   get isFull(): boolean {
@@ -45,23 +45,23 @@ export class OverviewFeed {
 
   /** Writes server-sent events to `out` until the client disconnects, stalls or loses read access. */
   follow(out: Writable, version: string | undefined, mayRead: () => boolean): void {
-    const reader = { out, mayRead, version, sentMs: performance.now() - HEARTBEAT_MS }
-    this.#subscribers.add(reader)
-    out.once('close', () => this.#subscribers.delete(reader))
+    const subscriber = { out, mayRead, version, lastSentMs: performance.now() - STREAM_HEARTBEAT_MS }
+    this.#subscribers.add(subscriber)
+    out.once('close', () => this.#subscribers.delete(subscriber))
     void this.#tick()
   }
 
   /** Ends all open streams. */
-  hangUp(): void {
+  disconnect(): void {
     clearTimeout(this.#timer)
-    for (const reader of this.#subscribers) this.#disconnect(reader)
+    for (const subscriber of this.#subscribers) this.#disconnect(subscriber)
   }
 
   #refresh(): Promise<void> {
     const startedMs = performance.now()
     if (startedMs < this.#nextRefreshMs) return this.#lastRefresh
     this.#nextRefreshMs = Number.POSITIVE_INFINITY
-    this.#lastRefresh = this.#options
+    this.#lastRefresh = this.#deps
       .overview()
       .then((overview) => this.#tracker.take(overview))
       .finally(() => {
@@ -72,7 +72,7 @@ export class OverviewFeed {
   }
 
   #buildUpdate(version: string | undefined): OverviewUpdate {
-    return { ...this.#tracker.since(version), now: this.#options.wallMs() }
+    return { ...this.#tracker.since(version), now: this.#deps.wallMs() }
   }
 
   async #tick(): Promise<void> {
@@ -83,8 +83,8 @@ export class OverviewFeed {
     } catch (error) {
       // If the refresh fails, all streams are closed, because further heartbeats would make clients assume that their
       // overview is still current.
-      this.#options.onFault?.(error)
-      return this.hangUp()
+      this.#deps.onInternalError?.(error)
+      return this.disconnect()
     }
     clearTimeout(this.#timer)
     const waitMs = Math.min(REFRESH_INTERVAL_MS, Math.max(1, Math.ceil(this.#nextRefreshMs - performance.now())))
@@ -95,24 +95,26 @@ export class OverviewFeed {
     const nowMs = performance.now()
     const { version } = this.#tracker
     const frames = new Map<string | undefined, Buffer>()
-    for (const reader of this.#subscribers) {
-      const quietMs = nowMs - reader.sentMs
-      if (reader.version === version && quietMs < HEARTBEAT_MS - REFRESH_INTERVAL_MS) continue
-      const isStalled = reader.out.writableNeedDrain
-      if (reader.out.destroyed || !reader.mayRead() || (isStalled && quietMs > MAX_STALL_MS)) this.#disconnect(reader)
+    for (const subscriber of this.#subscribers) {
+      const idleMs = nowMs - subscriber.lastSentMs
+      if (subscriber.version === version && idleMs < STREAM_HEARTBEAT_MS - REFRESH_INTERVAL_MS) continue
+      const isStalled = subscriber.out.writableNeedDrain
+      if (subscriber.out.destroyed || !subscriber.mayRead() || (isStalled && idleMs > MAX_STALL_MS))
+        this.#disconnect(subscriber)
       else if (!isStalled) {
-        const frame = frames.get(reader.version) ?? Buffer.from(eventFrame(this.#buildUpdate(reader.version)))
-        frames.set(reader.version, frame)
-        reader.out.write(frame)
-        reader.version = version
-        reader.sentMs = nowMs
+        const frame =
+          frames.get(subscriber.version) ?? Buffer.from(formatEventFrame(this.#buildUpdate(subscriber.version)))
+        frames.set(subscriber.version, frame)
+        subscriber.out.write(frame)
+        subscriber.version = version
+        subscriber.lastSentMs = nowMs
       }
     }
   }
 
-  #disconnect(reader: FeedSubscriber): void {
-    this.#subscribers.delete(reader)
-    if (reader.out.writableNeedDrain) reader.out.destroy()
-    else reader.out.end()
+  #disconnect(subscriber: FeedSubscriber): void {
+    this.#subscribers.delete(subscriber)
+    if (subscriber.out.writableNeedDrain) subscriber.out.destroy()
+    else subscriber.out.end()
   }
 }

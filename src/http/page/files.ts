@@ -70,9 +70,11 @@ async function bundleFromSource(): Promise<Bundle> {
     maxOutputBytes: BUNDLE_OUTPUT_BYTES,
   })
   if (end.kind !== 'exited' || end.exitCode !== 0) {
-    const why = end.kind === 'not-started' ? end.sentence : timedOut ? 'Bundling timed out.' : stderr.trim()
-    throw new Error(`The web page could not be bundled. Run npm ci in the Git checkout, then reload the page. ${why}`)
+    const reason = end.kind === 'not-started' ? end.sentence : timedOut ? 'Bundling timed out.' : stderr.trim()
+    throw new Error(
+      `The web page could not be bundled. Run npm ci in the Git checkout, then reload the page. ${reason}`,
+    )
   }
-  const printed: [path: string, base64: string][] = JSON.parse(stdout)
-  return new Map(printed.map(([path, base64]) => [path, Buffer.from(base64, 'base64')]))
+  const encodedFiles: [path: string, base64: string][] = JSON.parse(stdout)
+  return new Map(encodedFiles.map(([path, base64]) => [path, Buffer.from(base64, 'base64')]))
 }

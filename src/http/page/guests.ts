@@ -1,27 +1,27 @@
 import type { GuestAction, GuestDetails, GuestList, GuestRow, StatusMessage } from '../../api/page.ts'
-import { formatUsage } from '../../api/words/format.ts'
-import { guestTitle } from '../../core/cluster/guest-duty.ts'
+import { formatUsage } from '../../api/text/format.ts'
+import { formatGuestName } from '../../core/cluster/guest-state.ts'
 import type { ClusterModel, GuestModel } from '../../core/cluster/model-types.ts'
 import type { Task } from '../../core/cluster/types.ts'
-import { orderFor } from '../../core/guests/orders.ts'
-import { asClause, count, durationText } from '../../core/phrase.ts'
+import { asClause, formatCount, formatDurationText } from '../../core/format.ts'
+import { findApplicableGuestOrder } from '../../core/guests/orders.ts'
 import type { Daemon } from '../../ports/daemon.ts'
-import { backupsOf } from '../views/backups.ts'
-import { checkResultsOf } from '../views/checks.ts'
-import { clusterNamed, currentClusters } from '../views/cluster-models.ts'
-import { mapDefined, toIsoTimestamp } from '../views/moments.ts'
+import { buildBackupsView } from '../views/backups.ts'
+import { listCheckResults } from '../views/checks.ts'
+import { currentClusters, findClusterByName } from '../views/cluster-models.ts'
+import { mapDefined, toIsoTimestamp } from '../views/timestamps.ts'
 import type { PreviewDetails } from './preview-order.ts'
 import { roundedRatio } from './rows.ts'
 
 /** The number of recent events that are searched for a guest's name. Stored events have no field for the guest. */
-const SEARCHED_EVENTS = 2_000
-const SHOWN_EVENTS = 30
+const MAX_SEARCHED_EVENTS = 2_000
+const MAX_SHOWN_EVENTS = 30
 
-export function guestListOf(daemon: Daemon): GuestList {
+export function buildGuestList(daemon: Daemon): GuestList {
   const models = currentClusters(daemon).map(({ model }) => model)
-  const findings = guestFindingsOf(daemon)
+  const findings = collectGuestFindings(daemon)
   return {
-    guests: models.flatMap((model) => guestRows(model, model.guests, findings)),
+    guests: models.flatMap((model) => buildGuestRows(model, model.guests, findings)),
     outdated: models.filter(({ trusted }) => !trusted).map(({ cluster }) => cluster),
   }
 }
@@ -35,21 +35,21 @@ type GuestFindings = {
   readonly lastBackups: ReadonlyMap<string, number | undefined>
 }
 
-const STATE_ALERTS = ['PveGuestDown', 'PveGuestFrozen']
+const GUEST_FAILURE_ALERTS = ['PveGuestDown', 'PveGuestFrozen']
 
-function guestFindingsOf(daemon: Daemon): GuestFindings {
-  const failing = checkResultsOf(daemon).flatMap(({ source, findings }) =>
+function collectGuestFindings(daemon: Daemon): GuestFindings {
+  const failing = listCheckResults(daemon).flatMap(({ source, findings }) =>
     findings
-      .filter(({ alert, suppressedBy }) => STATE_ALERTS.includes(alert) && suppressedBy === undefined)
+      .filter(({ alert, suppressedBy }) => GUEST_FAILURE_ALERTS.includes(alert) && suppressedBy === undefined)
       .map(({ subject }) => `${source}/${subject}`),
   )
-  const lastBackups = backupsOf(daemon).guests.map(
+  const lastBackups = buildBackupsView(daemon).guests.map(
     ({ cluster, id, lastGood }) => [`${cluster}/${id}`, lastGood && Date.parse(lastGood.at)] as const,
   )
   return { failing: new Set(failing), lastBackups: new Map(lastBackups) }
 }
 
-function guestRows({ cluster }: ClusterModel, guests: readonly GuestModel[], findings: GuestFindings): GuestRow[] {
+function buildGuestRows({ cluster }: ClusterModel, guests: readonly GuestModel[], findings: GuestFindings): GuestRow[] {
   return guests.map((guest) => {
     const { id, vmid, name, node, row } = guest
     return {
@@ -59,27 +59,27 @@ function guestRows({ cluster }: ClusterModel, guests: readonly GuestModel[], fin
       name: name || id,
       node,
       tags: guest.tags,
-      ...stateOf(guest, findings.failing.has(`${cluster}/${id}`)),
+      ...getGuestDisplayState(guest, findings.failing.has(`${cluster}/${id}`)),
       cpuRatio: guest.running ? roundedRatio(row.cpuRatio, 1) : undefined,
       memoryRatio: guest.running ? roundedRatio(row.memoryBytes, row.memoryMaxBytes) : undefined,
       ha: guest.ha?.state,
       lastBackup: findings.lastBackups.get(`${cluster}/${id}`),
-      action: guestActionOf(guest, cluster),
+      action: getGuestAction(guest, cluster),
     }
   })
 }
 
 /** Returns the action that the page offers for a guest, if any. */
-export function guestActionOf(guest: GuestModel, cluster: string): GuestAction | undefined {
-  return mapDefined(orderFor(guest), (order) => ({
+export function getGuestAction(guest: GuestModel, cluster: string): GuestAction | undefined {
+  return mapDefined(findApplicableGuestOrder(guest), (order) => ({
     order: `${order}-guest`,
     cluster,
     guest: guest.id,
-    name: guestTitle(guest),
+    name: formatGuestName(guest),
   }))
 }
 
-function stateOf(
+function getGuestDisplayState(
   { template, running, frozen, lock }: GuestModel,
   isFailing: boolean,
 ): Pick<GuestRow, 'state' | 'tone'> {
@@ -91,15 +91,15 @@ function stateOf(
 }
 
 /** Returns the details of a guest by an ID such as `main/qemu/100`, or undefined if there is no such guest. */
-export async function guestDetailsOf(daemon: Daemon, id: string): Promise<GuestDetails | undefined> {
-  const [, cluster = '', local] = /^(.*)\/(\w+\/\d+)$/.exec(id) ?? []
-  const model = clusterNamed(daemon, cluster)?.model
-  const guest = model?.guests.find((each) => each.id === local)
-  const [row] = model && guest ? guestRows(model, [guest], guestFindingsOf(daemon)) : []
+export async function loadGuestDetails(daemon: Daemon, id: string): Promise<GuestDetails | undefined> {
+  const [, cluster = '', guestId] = /^(.*)\/(\w+\/\d+)$/.exec(id) ?? []
+  const model = findClusterByName(daemon, cluster)?.model
+  const guest = model?.guests.find((candidate) => candidate.id === guestId)
+  const [row] = model && guest ? buildGuestRows(model, [guest], collectGuestFindings(daemon)) : []
   if (model === undefined || guest === undefined || row === undefined) return undefined
-  const isNamedIn = guestMentionMatcher(guest, currentClusters(daemon).length === 1)
-  const events = (await daemon.events({ limit: SEARCHED_EVENTS }))
-    .filter(({ sentence }) => isNamedIn(sentence))
+  const mentionsGuest = createMentionMatcher(guest, currentClusters(daemon).length === 1)
+  const events = (await daemon.events({ limit: MAX_SEARCHED_EVENTS }))
+    .filter(({ sentence }) => mentionsGuest(sentence))
     .map(({ at, severity, sentence }) => ({
       wallMs: at.wallMs,
       tone: severity === 'warning' || severity === 'critical' ? severity : ('unknown' as const),
@@ -108,10 +108,10 @@ export async function guestDetailsOf(daemon: Daemon, id: string): Promise<GuestD
   const tasks = model.tasks.filter((task) => task.id === String(guest.vmid)).map(describeTask)
   return {
     ...row,
-    facts: factsOf(guest),
+    facts: listGuestFacts(guest),
     events: [...events, ...tasks]
-      .sort((one, other) => other.wallMs - one.wallMs)
-      .slice(0, SHOWN_EVENTS)
+      .sort((a, b) => b.wallMs - a.wallMs)
+      .slice(0, MAX_SHOWN_EVENTS)
       .map(({ wallMs, ...event }) => ({ ...event, at: toIsoTimestamp(wallMs) })),
   }
 }
@@ -120,22 +120,22 @@ export async function guestDetailsOf(daemon: Daemon, id: string): Promise<GuestD
  * Returns a function that reports whether a sentence mentions the guest. An ID without a name identifies a guest only
  * if there is a single cluster.
  */
-function guestMentionMatcher({ id, vmid, name }: GuestModel, isIdUnique: boolean): (sentence: string) => boolean {
-  const bare = new RegExp(`\\b(?:qemu/|lxc/|vm:|ct:)${vmid}\\b`)
+function createMentionMatcher({ id, vmid, name }: GuestModel, isIdUnique: boolean): (sentence: string) => boolean {
+  const idPattern = new RegExp(`\\b(?:qemu/|lxc/|vm:|ct:)${vmid}\\b`)
   return (sentence) =>
     sentence.includes(`${name} (${vmid})`) ||
     sentence.includes(`${name} (${id})`) ||
-    (isIdUnique && bare.test(sentence))
+    (isIdUnique && idPattern.test(sentence))
 }
 
-function factsOf(guest: GuestModel): GuestDetails['facts'] {
+function listGuestFacts(guest: GuestModel): GuestDetails['facts'] {
   const { type, running, row, onboot, backedUp, needs = [] } = guest
   const yesOrNo = (value: boolean | undefined) => mapDefined(value, (yes) => (yes ? 'yes' : 'no'))
   const facts = {
     Type: type === 'qemu' ? 'virtual machine' : 'container',
     'QEMU state': guest.frozen,
-    Uptime: running ? durationText(Math.floor(row.uptimeS / 60) * 60_000) : undefined,
-    CPU: count(row.cpus, 'core'),
+    Uptime: running ? formatDurationText(Math.floor(row.uptimeS / 60) * 60_000) : undefined,
+    CPU: formatCount(row.cpus, 'core'),
     Memory: formatUsage(running ? row.memoryBytes : 0, row.memoryMaxBytes),
     Disk: row.diskBytes > 0 ? formatUsage(row.diskBytes, row.diskMaxBytes) : undefined,
     Storage: needs.join(', '),
@@ -165,10 +165,14 @@ const TASK_NAMES: Readonly<Record<string, string>> = {
 }
 
 function describeTask({ type, node, user, startS, status }: Task): StatusMessage & { readonly wallMs: number } {
-  const what = `${TASK_NAMES[type.replace(/^(?:qm|vz|ha)/, '')] ?? `Task ${type}`} on ${node} by ${user}`
+  const description = `${TASK_NAMES[type.replace(/^(?:qm|vz|ha)/, '')] ?? `Task ${type}`} on ${node} by ${user}`
   const hasFailed = status !== undefined && status !== 'OK' && !status.startsWith('WARNINGS')
   const sentence =
-    status === undefined ? `${what} is running.` : hasFailed ? `${what} failed: ${asClause(status)}.` : `${what}.`
+    status === undefined
+      ? `${description} is running.`
+      : hasFailed
+        ? `${description} failed: ${asClause(status)}.`
+        : `${description}.`
   return { wallMs: startS * 1000, tone: hasFailed ? 'warning' : 'unknown', sentence }
 }
 
@@ -178,12 +182,12 @@ export async function previewGuestAction(daemon: Daemon, action: Omit<GuestActio
     return { will: [], refused: { code: 'no-such-cluster', sentence: 'No Proxmox cluster is configured.' } }
   const isStart = action.order === 'start-guest'
   const refusal = await orders.refusal(isStart ? 'start' : 'resume', action)
-  const guest = clusterNamed(daemon, action.cluster)?.model.guests.find(({ id }) => id === action.guest)
+  const guest = findClusterByName(daemon, action.cluster)?.model.guests.find(({ id }) => id === action.guest)
   const refused = refusal && { code: refusal.code, sentence: refusal.sentence }
   if (guest === undefined) return { will: [], refused }
   const effect = isStart ? 'will be started' : 'will be resumed'
   return {
-    will: [`${guestTitle(guest)} ${effect} on ${guest.node}.`],
+    will: [`${formatGuestName(guest)} ${effect} on ${guest.node}.`],
     against: !isStart && guest.row.status === 'paused' ? ['Someone may have paused this VM on purpose.'] : [],
     refused,
     facts: [guest.name, guest.node, guest.row.status],

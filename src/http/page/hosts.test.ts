@@ -6,12 +6,12 @@ import { healthySiteState, hostNow } from '../../../test/faces/situation.ts'
 import { GRAPH_RANGES } from '../../api/page.ts'
 import { decide } from '../../core/decide.ts'
 import type { OperatorRequest, State } from '../../core/state/types.ts'
-import { later } from '../../core/time.ts'
-import { ARCHIVE_DAYS, HostArchive } from '../../engine/host-archive.ts'
+import { addMs } from '../../core/time.ts'
+import { ARCHIVE_RETENTION_DAYS, HostArchive } from '../../engine/host-archive.ts'
 import { SqliteHostDays } from '../../store/host-days.ts'
-import { migrate, shippedMigrations } from '../../store/migrate.ts'
+import { loadBundledMigrations, migrate } from '../../store/migrate.ts'
 import { Writer } from '../../store/writer.ts'
-import { availabilityOf, historyOf } from './hosts.ts'
+import { buildHostHistory, computeAvailability } from './hosts.ts'
 
 const DAY = 24 * HOUR
 const INTERVAL = 30 * MINUTE
@@ -26,14 +26,14 @@ class Site {
   readonly #base = healthySiteState()
 
   constructor() {
-    migrate(this.database, shippedMigrations())
+    migrate(this.database, loadBundledMigrations())
   }
 
   run(forMs: number, verdict: 'up' | 'down' | 'unknown' = 'up'): this {
     const { policy, roundNow } = this.#base
     const hosts = policy.hosts.filter(({ name }) => name === 'pve2')
     for (let passed = 0; passed < forMs; passed += INTERVAL) {
-      this.now = later(this.now, INTERVAL)
+      this.now = addMs(this.now, INTERVAL)
       const state = {
         ...this.#base,
         requests: this.requests,
@@ -54,12 +54,12 @@ class Site {
 
   restart(afterMs = 0): this {
     this.archive = new HostArchive(this.store)
-    this.now = later(this.now, afterMs)
+    this.now = addMs(this.now, afterMs)
     return this
   }
 
   get availability() {
-    return availabilityOf(this.archive.days('pve2'), this.now)
+    return computeAvailability(this.archive.days('pve2'), this.now)
   }
 }
 
@@ -73,7 +73,7 @@ test('the availability, the uptime and the graphs of a host survive a crash of t
   expect(site.archive.upSinceMs('pve2')).toBe(backMs)
   expect(site.availability).toEqual({ ratio: 0.9795, downMs: 2 * HOUR, days: `${'?'.repeat(25)}++-++` })
   const daemon = Object.assign(new FakeDaemon(), { archive: site.archive, clock: site.now })
-  const { timesS, answerMs, watts } = historyOf(daemon, 'pve2', GRAPH_RANGES.day)
+  const { timesS, answerMs, watts } = buildHostHistory(daemon, 'pve2', GRAPH_RANGES.day)
   expect([timesS.length, new Set(answerMs), new Set(watts)]).toEqual([48, new Set([0.3]), new Set([60])])
 })
 
@@ -85,7 +85,7 @@ test('time in which a host was not observed counts as neither up nor down, and i
     .run(INTERVAL)
   expect(site.archive.upSinceMs('pve2')).toBe(site.now.wallMs)
   expect(site.availability).toMatchObject({ ratio: 1, days: expect.stringMatching(/\?\+\+\?\?\+$/) })
-  site.now = later(site.now, 5 * HOUR)
+  site.now = addMs(site.now, 5 * HOUR)
   expect(site.run(INTERVAL, 'down').availability.downMs).toBe(0)
 })
 
@@ -99,8 +99,8 @@ test('downtime in maintenance does not count, but downtime while recovery is pau
 
 test('a host keeps 30 days of history', () => {
   const site = new Site().run(HOUR, 'down').run(33 * DAY)
-  expect(site.availability).toEqual({ ratio: 1, downMs: 0, days: '+'.repeat(ARCHIVE_DAYS) })
-  expect(site.store.days('pve2', 0)).toHaveLength(ARCHIVE_DAYS + 1)
+  expect(site.availability).toEqual({ ratio: 1, downMs: 0, days: '+'.repeat(ARCHIVE_RETENTION_DAYS) })
+  expect(site.store.days('pve2', 0)).toHaveLength(ARCHIVE_RETENTION_DAYS + 1)
 })
 
 test('a history that cannot be stored is kept in memory', () => {

@@ -9,32 +9,37 @@ import {
   type ServerTimeMs,
 } from '../../api/page.ts'
 import type { Host, Status } from '../../api/status.ts'
-import { hostRemarks, hostSortRank } from '../../api/words/status.ts'
-import { hostsByNode, matchedHosts } from '../../core/cluster/matching.ts'
+import { hostSortRank, listHostWarnings } from '../../api/text/status.ts'
+import { listHostsWithNodes, matchNodesToHosts } from '../../core/cluster/host-matching.ts'
 import type { ClusterModel, NodeModel } from '../../core/cluster/model-types.ts'
-import { nodesHoldingWatchdog } from '../../core/node-watchdog/holding.ts'
-import { hostOf } from '../../core/power/arbiter.ts'
+import { nodesHoldingWatchdog } from '../../core/node-watchdog/lrm.ts'
+import { findHostPolicy } from '../../core/power/arbiter.ts'
 import { hostWatts } from '../../core/queries/host-watts.ts'
 import { hostsShutDownByPlan } from '../../core/queries/plan-progress.ts'
 import type { State } from '../../core/state/types.ts'
-import { type At, elapsedMs } from '../../core/time.ts'
+import { elapsedMs, type Instant } from '../../core/time.ts'
 import type { Daemon } from '../../ports/daemon.ts'
 import type { ArchivedSample, HostDay } from '../../ports/host-archive.ts'
-import { mapDefined } from '../views/moments.ts'
+import { mapDefined } from '../views/timestamps.ts'
 import { roundedRatio, toStableTimestamp } from './rows.ts'
 
 const HOUR_MS = 3_600_000
 const DAY_MS = 24 * HOUR_MS
 
-export function hostRows(daemon: Daemon, status: Status, models: readonly ClusterModel[], now: At): HostRow[] {
+export function buildHostRows(
+  daemon: Daemon,
+  status: Status,
+  models: readonly ClusterModel[],
+  now: Instant,
+): HostRow[] {
   const state = daemon.state()
   const nodes = nodesByHost(state, models)
-  const planned = hostsOffOnPurpose(state, status)
-  const handsOff = status.requests.filter(({ goal }) => goal === 'hands-off')
-  const held = new Set(handsOff.map(({ purpose, target }) => `${purpose} ${target}`))
+  const plannedOffHosts = findPlannedOffHosts(state, status)
+  const handsOffRequests = status.requests.filter(({ goal }) => goal === 'hands-off')
+  const handsOffKeys = new Set(handsOffRequests.map(({ purpose, target }) => `${purpose} ${target}`))
   return status.hosts
-    .map((host) => ({ host, remarks: setupWarnings(host) }))
-    .sort((one, other) => hostSortRank(one.host, one.remarks) - hostSortRank(other.host, other.remarks))
+    .map((host) => ({ host, remarks: listSetupWarnings(host) }))
+    .sort((a, b) => hostSortRank(a.host, a.remarks) - hostSortRank(b.host, b.remarks))
     .map(({ host, remarks }) => {
       const node = nodes.get(host.name)
       return {
@@ -42,18 +47,18 @@ export function hostRows(daemon: Daemon, status: Status, models: readonly Cluste
         address: host.address,
         cluster: host.cluster,
         verdict: host.verdict,
-        ...stateOf(host, planned.has(host.name)),
-        since: sinceOf(daemon, host, node?.booted, now),
+        ...getHostDisplayState(host, plannedOffHosts.has(host.name)),
+        since: computeStateStart(daemon, host, node?.lastBoot, now),
         answers: (daemon.histories?.replies(host.name, HISTORY_BAR_ROUNDS) ?? [])
           .map((replies) => ROUND_SYMBOLS[replies])
           .join(''),
-        availability: availabilityOf(daemon.archive?.days(host.name) ?? [], now),
-        watts: mapDefined(hostOf(state, host.name), (policy) => hostWatts(state, policy)),
+        availability: computeAvailability(daemon.archive?.days(host.name) ?? [], now),
+        watts: mapDefined(findHostPolicy(state, host.name), (policy) => hostWatts(state, policy)),
         watchedOnly: host.watchedOnly,
         proved: host.recoveryProof && toStableTimestamp(host.recoveryProof.proved, now),
         lockedOut: host.lockout !== undefined,
-        paused: held.has(`operator ${host.name}`),
-        inMaintenance: held.has(`maintenance ${host.name}`),
+        paused: handsOffKeys.has(`operator ${host.name}`),
+        inMaintenance: handsOffKeys.has(`maintenance ${host.name}`),
         remarks,
         next: mapDefined(host.next, ({ sentence, due }) => ({
           sentence,
@@ -75,18 +80,23 @@ export function hostRows(daemon: Daemon, status: Status, models: readonly Cluste
  * Returns the warnings about a host's setup. Remarks about an outage are omitted, because the problem list and the host
  * screen already show them.
  */
-function setupWarnings(host: Host): string[] {
-  return hostRemarks({ ...host, lockout: undefined, outlets: [], holds: [], bootGraceUntil: undefined })
+function listSetupWarnings(host: Host): string[] {
+  return listHostWarnings({ ...host, lockout: undefined, outlets: [], holds: [], bootGraceUntil: undefined })
 }
 
 /** Returns the hosts that planned work or the power failure plan may have taken down. */
-function hostsOffOnPurpose(state: State, { problems = [] }: Status): ReadonlySet<string | undefined> {
+function findPlannedOffHosts(state: State, { problems = [] }: Status): ReadonlySet<string | undefined> {
   const planned = problems.filter(({ planned, kind }) => planned && kind !== 'pause').map(({ host }) => host)
-  const hasFailed = new Set(problems.filter(({ planned, kind }) => !planned && kind === 'host').map(({ host }) => host))
-  return new Set([...planned, ...(hostsShutDownByPlan(state) ?? [])].filter((host) => !hasFailed.has(host)))
+  const failedHosts = new Set(
+    problems.filter(({ planned, kind }) => !planned && kind === 'host').map(({ host }) => host),
+  )
+  return new Set([...planned, ...(hostsShutDownByPlan(state) ?? [])].filter((host) => !failedHosts.has(host)))
 }
 
-function stateOf({ verdict, failures, lockout, mapping }: Host, isPlanned: boolean): Pick<HostRow, 'state' | 'tone'> {
+function getHostDisplayState(
+  { verdict, failures, lockout, mapping }: Host,
+  isPlanned: boolean,
+): Pick<HostRow, 'state' | 'tone'> {
   if (verdict === 'unknown') return { state: verdict, tone: 'unknown' }
   if (isPlanned && (verdict !== 'up' || failures > 0)) return { state: 'offline', tone: 'info' }
   if (verdict !== 'up') return { state: verdict, tone: 'critical' }
@@ -94,27 +104,32 @@ function stateOf({ verdict, failures, lockout, mapping }: Host, isPlanned: boole
   return { state: verdict, tone: lockout !== undefined || mapping.suspect !== undefined ? 'warning' : 'ok' }
 }
 
-type Boot = { readonly wallMs: ServerTimeMs; readonly readAt: At }
+type BootTime = { readonly wallMs: ServerTimeMs; readonly readAt: Instant }
 
 /** Returns the start of a host's uptime, or of its present state if it is not up. */
-function sinceOf(daemon: Daemon, host: Host, booted: Boot | undefined, now: At): ServerTimeMs | undefined {
+function computeStateStart(
+  daemon: Daemon,
+  host: Host,
+  booted: BootTime | undefined,
+  now: Instant,
+): ServerTimeMs | undefined {
   const since = mapDefined(host.since, (at) => toStableTimestamp(at, now))
   if (host.verdict !== 'up') return since
   if (host.failures > 0) return mapDefined(host.lastLife, (at) => toStableTimestamp(at, now))
   // An uptime that was read before the host came back may belong to its previous boot.
-  const isOfThisBoot = booted !== undefined && elapsedMs(booted.readAt, now) <= (host.since?.agoMs ?? 0)
-  return isOfThisBoot ? booted.wallMs : (daemon.archive?.upSinceMs(host.name) ?? since)
+  const isCurrentBoot = booted !== undefined && elapsedMs(booted.readAt, now) <= (host.since?.agoMs ?? 0)
+  return isCurrentBoot ? booted.wallMs : (daemon.archive?.upSinceMs(host.name) ?? since)
 }
 
 function nodesByHost(state: State, models: readonly ClusterModel[]) {
-  const found = new Map<string, { summary: NodeSummary; booted?: Boot }>()
+  const found = new Map<string, { summary: NodeSummary; lastBoot?: BootTime }>()
   for (const model of models) {
-    const hosts = hostsByNode(model.nodes, matchedHosts(state, model.cluster))
-    const running = Map.groupBy(
+    const hosts = matchNodesToHosts(model.nodes, listHostsWithNodes(state, model.cluster))
+    const runningGuestsByNode = Map.groupBy(
       model.guests.filter((guest) => guest.running && guest.frozen === undefined),
       ({ node }) => node,
     )
-    const fenced = new Set(nodesHoldingWatchdog(model))
+    const nodesWithWatchdog = new Set(nodesHoldingWatchdog(model))
     for (const node of model.nodes) {
       const host = hosts.get(node.name)
       if (host === undefined) continue
@@ -124,28 +139,38 @@ function nodesByHost(state: State, models: readonly ClusterModel[]) {
         name,
         cpuRatio: load && roundedRatio(load.cpuRatio, 1),
         memoryRatio: load && roundedRatio(load.memoryBytes, load.memoryMaxBytes),
-        guests: online === true ? (running.get(name)?.length ?? 0) : undefined,
-        fencing: fencingOf(node, model, fenced.has(name)),
+        guests: online === true ? (runningGuestsByNode.get(name)?.length ?? 0) : undefined,
+        fencing: getFencingState(node, model, nodesWithWatchdog.has(name)),
       }
-      found.set(host, { summary, booted: own && { wallMs: own.at.wallMs - own.value.uptimeS * 1000, readAt: own.at } })
+      found.set(host, {
+        summary,
+        lastBoot: own && { wallMs: own.at.wallMs - own.value.uptimeS * 1000, readAt: own.at },
+      })
     }
   }
   return found
 }
 
-function fencingOf({ name, online }: NodeModel, { ha }: ClusterModel, isHeld: boolean): NodeSummary['fencing'] {
+function getFencingState(
+  { name, online }: NodeModel,
+  { ha }: ClusterModel,
+  holdsWatchdog: boolean,
+): NodeSummary['fencing'] {
   if (online !== true || ha?.fresh !== true) return 'unknown'
   // The HA manager also keeps the watchdog of its node armed, even if that node runs no services.
-  if (isHeld || (ha.value.armed !== 'disarmed' && ha.value.armed !== 'standby' && ha.value.master?.node === name))
+  if (
+    holdsWatchdog ||
+    (ha.value.armed !== 'disarmed' && ha.value.armed !== 'standby' && ha.value.master?.node === name)
+  )
     return 'armed'
   return ha.value.armed === 'disarmed' || ha.value.armed === 'disarming' ? 'disarmed' : 'idle'
 }
 
 /** Computes the availability from the recorded time. Planned downtime and time without data do not count. */
-export function availabilityOf(days: readonly HostDay[], now: At): HostRow['availability'] {
+export function computeAvailability(days: readonly HostDay[], now: Instant): HostRow['availability'] {
   const total = (field: 'upMs' | 'downMs') => days.reduce((sum, day) => sum + day[field], 0)
   const [upMs, downMs] = [total('upMs'), total('downMs')]
-  const symbols = new Map(days.map((day) => [day.day, symbolOf(day)]))
+  const symbols = new Map(days.map((day) => [day.day, toDaySymbol(day)]))
   const firstDay = Math.floor(now.wallMs / DAY_MS) - AVAILABILITY_DAYS + 1
   return {
     // The ratio is rounded down, so that any downtime keeps it below 100 %.
@@ -158,7 +183,7 @@ export function availabilityOf(days: readonly HostDay[], now: At): HostRow['avai
   }
 }
 
-function symbolOf({ upMs, downMs, plannedMs }: HostDay): string {
+function toDaySymbol({ upMs, downMs, plannedMs }: HostDay): string {
   if (downMs > 0) return downMs < HOUR_MS ? DAY_SYMBOLS.brief : DAY_SYMBOLS.down
   if (plannedMs > 0) return DAY_SYMBOLS.planned
   return upMs > 0 ? DAY_SYMBOLS.up : DAY_SYMBOLS.unknown
@@ -168,7 +193,7 @@ function symbolOf({ upMs, downMs, plannedMs }: HostDay): string {
  * Returns the measurements of a host in the last `spanMs`: every round for an hour, and half-hourly means for longer
  * spans and for the time before the watchdog started.
  */
-export function historyOf(daemon: Daemon, host: string, spanMs: number): HostHistory {
+export function buildHostHistory(daemon: Daemon, host: string, spanMs: number): HostHistory {
   const now = daemon.now()
   // The times of rounds are computed backwards from now, so that they stay in order if the wall clock was changed.
   const rounds = (spanMs > HOUR_MS ? [] : (daemon.histories?.samples(host) ?? [])).map(({ at, ...values }) => ({
@@ -177,10 +202,10 @@ export function historyOf(daemon: Daemon, host: string, spanMs: number): HostHis
   }))
   // The half hour in which the first round falls is left empty, so that no line is drawn across a restart.
   const firstMs = rounds[0]?.wallMs ?? Number.POSITIVE_INFINITY
-  const earlier = (daemon.archive?.samples(host) ?? [])
+  const archivedSamples = (daemon.archive?.samples(host) ?? [])
     .filter(({ wallMs }) => wallMs < Math.min(firstMs, now.wallMs))
     .map((sample): ArchivedSample => (sample.wallMs + HOUR_MS / 2 > firstMs ? { wallMs: sample.wallMs } : sample))
-  const samples = [...earlier, ...rounds].filter(({ wallMs }) => wallMs >= now.wallMs - spanMs)
+  const samples = [...archivedSamples, ...rounds].filter(({ wallMs }) => wallMs >= now.wallMs - spanMs)
   return {
     timesS: samples.map(({ wallMs }) => wallMs / 1000),
     answerMs: samples.map(({ answerMs }) => answerMs ?? null),

@@ -12,7 +12,7 @@ import type { Incident } from '../../core/alert-catalog/types.ts'
 import { matches, parseMatcher } from '../../core/alerts/routing/matchers.ts'
 import { decide } from '../../core/decide.ts'
 import type { LiveHostState } from '../../core/state/types.ts'
-import { later } from '../../core/time.ts'
+import { addMs } from '../../core/time.ts'
 import { createOverviewBuilder, MAX_PAGE_ALERTS } from './overview.ts'
 
 const look = (over: Partial<FakeDaemon> = {}) => createOverviewBuilder(Object.assign(new FakeDaemon(), over))()
@@ -63,7 +63,7 @@ test.each<[string, Partial<FakeDaemon>, string, string]>([
 })
 
 test('a host in a power cycle comes first, and its problem says when it will be back', async () => {
-  const at = later(NOON, MINUTE)
+  const at = addMs(NOON, MINUTE)
   const { headline, problems, hosts, devices } = await look({
     current: powerCyclingState(),
     nextSteps: { pve2: { sentence: 'On.', at } },
@@ -173,7 +173,7 @@ test('the passing of time changes no row, and an unchanged state is served from 
   const overview = createOverviewBuilder(daemon)
   const first = await overview()
   expect((await overview()).hosts).toBe(first.hosts)
-  daemon.clock = later(NOON, 7_321)
+  daemon.clock = addMs(NOON, 7_321)
   expect((await overview()).hosts).not.toBe(first.hosts)
   expect(await overview()).toEqual(first)
 })

@@ -2,11 +2,11 @@ import type { PowerPlan } from '../../api/page.ts'
 import { activePowerOutage } from '../../core/queries/supply.ts'
 import type { Result } from '../../core/result.ts'
 import type { State } from '../../core/state/types.ts'
-import type { At } from '../../core/time.ts'
+import type { Instant } from '../../core/time.ts'
 import { runInSubprocess } from '../../io/process/run-in-child.ts'
 import type { Daemon } from '../../ports/daemon.ts'
 
-export type ForecastInput = { readonly state: State; readonly at: At }
+export type ForecastInput = { readonly state: State; readonly at: Instant }
 type ForecastResult = Result<{ plan: PowerPlan }>
 
 const FORECAST_SCRIPT_URL = new URL('./forecasting.ts', import.meta.url)
@@ -22,32 +22,32 @@ export function createForecaster(
   daemon: Pick<Daemon, 'state' | 'now'>,
   closing: AbortSignal,
 ): () => Promise<ForecastResult> {
-  let last: { readonly state: State; readonly planned: Promise<ForecastResult>; endedMs?: number } | undefined
+  let lastRun: { readonly state: State; readonly planned: Promise<ForecastResult>; endedMs?: number } | undefined
   const isOutdated = (state: State) =>
-    last?.endedMs !== undefined &&
-    (performance.now() - last.endedMs > CACHE_MS ||
-      state.policy !== last.state.policy ||
-      activePowerOutage(state)?.phase !== activePowerOutage(last.state)?.phase)
+    lastRun?.endedMs !== undefined &&
+    (performance.now() - lastRun.endedMs > CACHE_MS ||
+      state.policy !== lastRun.state.policy ||
+      activePowerOutage(state)?.phase !== activePowerOutage(lastRun.state)?.phase)
   return async () => {
     const state = daemon.state()
-    if (last === undefined || isOutdated(state))
-      last = { state, planned: forecastInChildProcess({ state, at: daemon.now() }, closing) }
-    const shared = last
-    const planned = await shared.planned
-    shared.endedMs ??= performance.now()
-    return planned
+    if (lastRun === undefined || isOutdated(state))
+      lastRun = { state, planned: forecastInChildProcess({ state, at: daemon.now() }, closing) }
+    const currentRun = lastRun
+    const result = await currentRun.planned
+    currentRun.endedMs ??= performance.now()
+    return result
   }
 }
 
 /**
  * Computes a forecast in a child process. It simulates hours of decisions, which would otherwise delay probe rounds.
  */
-async function forecastInChildProcess(question: ForecastInput, signal: AbortSignal): Promise<ForecastResult> {
-  const asked = await runInSubprocess<PowerPlan>(FORECAST_SCRIPT_URL, question, {
+async function forecastInChildProcess(input: ForecastInput, signal: AbortSignal): Promise<ForecastResult> {
+  const result = await runInSubprocess<PowerPlan>(FORECAST_SCRIPT_URL, input, {
     timeoutMs: MAX_FORECAST_MS,
     heapMib: MAX_HEAP_MIB,
     signal,
   })
-  if (asked.ok) return { ok: true, plan: asked.answer }
-  return { ok: false, sentence: `The forecast ${asked.sentence}. Try \`proxmox-watchdog ups plan\`.` }
+  if (result.ok) return { ok: true, plan: result.answer }
+  return { ok: false, sentence: `The forecast ${result.sentence}. Try \`proxmox-watchdog ups plan\`.` }
 }

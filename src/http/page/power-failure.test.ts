@@ -1,7 +1,7 @@
 import { expect, test } from 'vitest'
 import { MINUTE, night, three } from '../../../test/sim/power/story.ts'
 import type { StagePolicy } from '../../core/state/ups-policy.ts'
-import { powerFailureOf, upsSection } from './power-failure.ts'
+import { buildPowerFailureSection, buildUpsSection } from './power-failure.ts'
 
 test.each<[Partial<StagePolicy>, string]>([
   [{ afterMs: 300_000 }, 'after 5 min'],
@@ -11,8 +11,8 @@ test.each<[Partial<StagePolicy>, string]>([
 ])('the countdown to a stage with %o ends when the stage really begins', (when, words) => {
   const stages = [{ name: 'all', shedTags: [], hosts: ['pve1', 'pve2', 'pve3'], ...when }]
   const site = night({ world: { ...three, batteryS: 3_000 }, ups: { stages } })
-  const banner = () => powerFailureOf(site.state, site.now())
-  expect(upsSection(site.state, site.now())?.plan).toEqual([`Stage all, ${words}: pve1, pve2 and pve3 shut down.`])
+  const banner = () => buildPowerFailureSection(site.state, site.now())
+  expect(buildUpsSection(site.state, site.now())?.plan).toEqual([`Stage all, ${words}: pve1, pve2 and pve3 shut down.`])
   expect(banner()).toBeNull()
   site.world.mains(false)
   site.run(2 * MINUTE)
@@ -26,7 +26,7 @@ test('in dry-run the banner promises no shutdown', () => {
   const site = night({ mode: 'dry-run' })
   site.world.mains(false)
   site.run(2 * MINUTE)
-  expect(powerFailureOf(site.state, site.now())).toMatchObject({
+  expect(buildPowerFailureSection(site.state, site.now())).toMatchObject({
     next: { sentence: expect.stringContaining('would be') },
   })
 })

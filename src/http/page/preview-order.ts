@@ -1,25 +1,25 @@
 import type { Preview } from '../../api/page.ts'
-import { describePoweredHost, describeSwitchedOutlets, switchSentence } from '../../api/words/actions.ts'
-import { requestLines } from '../../api/words/power.ts'
+import { describePoweredHost, describeSwitchAction, describeSwitchedOutlets } from '../../api/text/actions.ts'
+import { describePowerRequests } from '../../api/text/power.ts'
 import type { GuardCode, Hold } from '../../core/codes.ts'
-import { refusalsFor } from '../../core/guards/evaluate.ts'
+import { formatDurationText } from '../../core/format.ts'
+import { listPowerCutHolds } from '../../core/guards/evaluate.ts'
+import { handleOperatorRequest } from '../../core/orders/handle-order.ts'
 import { pauseDuringOutageWarning } from '../../core/orders/postpone-order.ts'
-import { handleOperatorRequest } from '../../core/orders/take-order.ts'
-import { durationText } from '../../core/phrase.ts'
-import { hostOf as policyOf } from '../../core/power/arbiter.ts'
+import { findHostPolicy as policyOf } from '../../core/power/arbiter.ts'
 import { hostsOnOutlet } from '../../core/power/outlets.ts'
 import { cachedUnresponsiveHosts } from '../../core/recovery/explain.ts'
 import { Draft } from '../../core/state/draft.ts'
 import { outletKey } from '../../core/state/features/power.ts'
-import { modeOf } from '../../core/state/initial.ts'
+import { getEffectiveMode } from '../../core/state/initial.ts'
 import type { HostPolicy } from '../../core/state/policy.ts'
 import type { OperatorRequest, State } from '../../core/state/types.ts'
-import type { At } from '../../core/time.ts'
+import type { Instant } from '../../core/time.ts'
 import type { Daemon } from '../../ports/daemon.ts'
 import { abbreviateNames } from '../views/cluster.ts'
-import { createViewContext, hostOf, type ViewContext } from '../views/hosts.ts'
-import { mapDefined } from '../views/moments.ts'
-import { requestOf } from '../views/power.ts'
+import { createViewContext, toHostView, type ViewContext } from '../views/hosts.ts'
+import { toRequestView } from '../views/power.ts'
+import { mapDefined } from '../views/timestamps.ts'
 
 /**
  * The parts of a preview that depend on the action. `facts` is hashed to detect changes before confirmation, so it must
@@ -39,33 +39,37 @@ type SwitchOrderRequest = Extract<OperatorRequest, { order: 'switch' }>
 export function previewOrder(daemon: Daemon, order: OperatorRequest): PreviewDetails {
   const sentence = daemon.pair?.refusal()
   if (sentence !== undefined) return { will: [], refused: { code: 'not-leader', sentence } }
-  const look = createViewContext(daemon)
-  const draft = new Draft(look.state, look.now)
+  const viewContext = createViewContext(daemon)
+  const draft = new Draft(viewContext.state, viewContext.now)
   handleOperatorRequest(draft, order)
-  const answer = draft.effects.find((effect) => effect.kind === 'answer')
-  if (answer === undefined) throw new TypeError('expected a response to the command')
-  const refused = answer.ok ? undefined : { code: answer.code, sentence: answer.sentence }
-  if (order.order === 'switch') return { ...previewSwitch(order, look, refused?.sentence ?? ''), refused }
+  const response = draft.effects.find((effect) => effect.kind === 'answer')
+  if (response === undefined) throw new TypeError('expected a response to the command')
+  const refused = response.ok ? undefined : { code: response.code, sentence: response.sentence }
+  if (order.order === 'switch') return { ...previewSwitch(order, viewContext, refused?.sentence ?? ''), refused }
   if (refused !== undefined) return { will: [], refused }
-  if (draft.changes.length === 0) return { will: [answer.sentence], facts: 'nothing' }
-  const freed = hostsLosingLastGuard(look.state, draft.state, look.now)
-  const ended = Object.values(look.state.requests).filter(({ id }) => draft.state.requests[id] === undefined)
+  if (draft.changes.length === 0) return { will: [response.sentence], facts: 'nothing' }
+  const unblockedHosts = findUnblockedHosts(viewContext.state, draft.state, viewContext.now)
+  const cancelledRequests = Object.values(viewContext.state.requests).filter(
+    ({ id }) => draft.state.requests[id] === undefined,
+  )
   return {
     will: [
-      describeEffect(order) ?? answer.sentence,
-      ...requestLines(ended.map((each) => requestOf(each, look.now))).map(
+      describeEffect(order) ?? response.sentence,
+      ...describePowerRequests(cancelledRequests.map((request) => toRequestView(request, viewContext.now))).map(
         (line) => `This cancels the request for ${line}.`,
       ),
     ],
     against: [
-      ...liftedSafeguards(order, look.state),
-      ...(order.order === 'pause' ? pauseDuringOutageWarning(look.state) : []),
-      ...(freed.length === 0
+      ...listClearedSafeguards(order, viewContext.state),
+      ...(order.order === 'pause' ? pauseDuringOutageWarning(viewContext.state) : []),
+      ...(unblockedHosts.length === 0
         ? []
-        : [`Nothing else blocks the recovery of ${abbreviateNames(freed)}, so a power cycle will start immediately.`]),
+        : [
+            `Nothing else blocks the recovery of ${abbreviateNames(unblockedHosts)}, so a power cycle will start immediately.`,
+          ]),
     ],
-    typeToConfirm: freed[0],
-    facts: [freed, ended.map(({ id }) => id)],
+    typeToConfirm: unblockedHosts[0],
+    facts: [unblockedHosts, cancelledRequests.map(({ id }) => id)],
   }
 }
 
@@ -74,16 +78,16 @@ export function previewOrder(daemon: Daemon, order: OperatorRequest): PreviewDet
  * tense would be misleading before the user confirms.
  */
 function describeEffect(order: Exclude<OperatorRequest, SwitchOrderRequest>): string | undefined {
-  const whom = (target: string) => (target === '*' ? 'all hosts' : target)
+  const formatTarget = (target: string) => (target === '*' ? 'all hosts' : target)
   switch (order.order) {
     case 'pause': {
-      const long = order.forMs === undefined ? 'until resumed' : `for ${durationText(order.forMs)}`
-      return `Recovery of ${whom(order.target)} will be paused ${long}. A power cycle already in progress will finish.`
+      const duration = order.forMs === undefined ? 'until resumed' : `for ${formatDurationText(order.forMs)}`
+      return `Recovery of ${formatTarget(order.target)} will be paused ${duration}. A power cycle already in progress will finish.`
     }
     case 'resume':
-      return `Recovery of ${whom(order.target)} will be resumed.`
+      return `Recovery of ${formatTarget(order.target)} will be resumed.`
     case 'maintenance':
-      return `${order.host} will be in maintenance for ${durationText(order.forMs)}. It will still be monitored, but not power-cycled.`
+      return `${order.host} will be in maintenance for ${formatDurationText(order.forMs)}. It will still be monitored, but not power-cycled.`
     case 'maintenance-end':
       return `Maintenance will end for ${order.host}.`
     case 'clear-lockout':
@@ -98,23 +102,23 @@ function describeEffect(order: Exclude<OperatorRequest, SwitchOrderRequest>): st
  * Returns the reason for each safeguard that the operator request would clear: a power cycle lockout, a warning about
  * the outlet mapping, or a forced dry-run.
  */
-function liftedSafeguards(order: OperatorRequest, state: State): string[] {
+function listClearedSafeguards(order: OperatorRequest, state: State): string[] {
   if (order.order === 'resume' && order.target === '*')
-    return mapDefined(state.meta.meta?.forcedDryRun, (why) => [why]) ?? []
+    return mapDefined(state.meta.meta?.forcedDryRun, (reason) => [reason]) ?? []
   const record = order.order === 'clear-lockout' ? state.hosts[order.host] : undefined
-  return [record?.lockout, record?.mappingSuspect].flatMap((each) => each?.sentence ?? [])
+  return [record?.lockout, record?.mappingSuspect].flatMap((safeguard) => safeguard?.sentence ?? [])
 }
 
 /**
  * Returns the failed hosts that would be power-cycled immediately, because the operator request removes the last safety
  * check that blocks the power cycle.
  */
-function hostsLosingLastGuard(before: State, after: State, now: At): string[] {
-  const isHeld = (state: State, host: HostPolicy) =>
-    refusalsFor(state, host, 'recovery', now, undefined, cachedUnresponsiveHosts(state)).length > 0
-  const isLost = ({ name }: HostPolicy) => ['down', 'wedged'].includes(before.hostsNow[name]?.verdict ?? '')
+function findUnblockedHosts(before: State, after: State, now: Instant): string[] {
+  const isBlocked = (state: State, host: HostPolicy) =>
+    listPowerCutHolds(state, host, 'recovery', now, undefined, cachedUnresponsiveHosts(state)).length > 0
+  const isUnresponsive = ({ name }: HostPolicy) => ['down', 'wedged'].includes(before.hostsNow[name]?.verdict ?? '')
   return before.policy.hosts
-    .filter((host) => isLost(host) && !isHeld(after, host) && isHeld(before, host))
+    .filter((host) => isUnresponsive(host) && !isBlocked(after, host) && isBlocked(before, host))
     .map(({ name }) => name)
 }
 
@@ -124,43 +128,49 @@ function hostsLosingLastGuard(before: State, after: State, now: At): string[] {
  */
 const AUTOMATIC_ONLY_GUARDS: ReadonlySet<GuardCode> = new Set(['dry-run', 'startup-grace', 'protected-outlet'])
 
-function previewSwitch(order: SwitchOrderRequest, look: ViewContext, refusal: string): PreviewDetails {
-  const { state, now } = look
-  const own = policyOf(state, order.target)
-  const keys = own === undefined ? [order.target] : (own.levels[0] ?? []).map(outletKey)
-  const outlets = look.outlets.filter((outlet) => keys.includes(outletKey(outlet)))
+function previewSwitch(order: SwitchOrderRequest, viewContext: ViewContext, refusal: string): PreviewDetails {
+  const { state, now } = viewContext
+  const targetHost = policyOf(state, order.target)
+  const keys = targetHost === undefined ? [order.target] : (targetHost.levels[0] ?? []).map(outletKey)
+  const outlets = viewContext.outlets.filter((outlet) => keys.includes(outletKey(outlet)))
   if (outlets.length === 0) return { will: [] }
-  const fed = [
-    ...new Set([...(own === undefined ? [] : [own]), ...outlets.flatMap((outlet) => hostsOnOutlet(state, outlet))]),
+  const poweredHosts = [
+    ...new Set([
+      ...(targetHost === undefined ? [] : [targetHost]),
+      ...outlets.flatMap((outlet) => hostsOnOutlet(state, outlet)),
+    ]),
   ]
-  const hosts = fed.map((host) => hostOf(host, undefined, look))
-  const wanted = order.verify === true ? 'verify' : order.goal
+  const hosts = poweredHosts.map((host) => toHostView(host, undefined, viewContext))
+  const action = order.verify === true ? 'verify' : order.goal
   // If the outlet is a host's only power source, the power stays off for the time configured for that host.
-  const whole = own ?? fed.find(({ levels }) => levels[0]?.map(outletKey).join() === order.target)
-  const holdMs = order.holdMs ?? whole?.offHoldMs ?? state.policy.offHoldMs
+  const fullyPoweredHost =
+    targetHost ?? poweredHosts.find(({ levels }) => levels[0]?.map(outletKey).join() === order.target)
+  const holdMs = order.holdMs ?? fullyPoweredHost?.offHoldMs ?? state.policy.offHoldMs
   const will = [
-    ...describeSwitchedOutlets(outlets, undefined, wanted),
-    ...hosts.flatMap((host) => describePoweredHost(host, wanted)),
-    switchSentence(wanted, { untilMs: order.untilMs, holdMs }, 'you turn it on again'),
+    ...describeSwitchedOutlets(outlets, undefined, action),
+    ...hosts.flatMap((host) => describePoweredHost(host, action)),
+    describeSwitchAction(action, { untilMs: order.untilMs, holdMs }, 'you turn it on again'),
   ]
-  const subject = [keys, holdMs, fed.map(({ name, mappingHash }) => [name, mappingHash])]
+  const targetFacts = [keys, holdMs, poweredHosts.map(({ name, mappingHash }) => [name, mappingHash])]
   if (order.goal === 'on') {
-    const targets = [...fed.map(({ name }) => name), ...keys.map((key) => `outlet:${key}`)]
-    const offs = Object.values(state.requests).filter(({ goal, target }) => goal === 'off' && targets.includes(target))
+    const targets = [...poweredHosts.map(({ name }) => name), ...keys.map((key) => `outlet:${key}`)]
+    const offRequests = Object.values(state.requests).filter(
+      ({ goal, target }) => goal === 'off' && targets.includes(target),
+    )
     return {
       will,
-      against: requestLines(offs.map((each) => requestOf(each, now))),
-      facts: [subject, offs.map(({ id }) => id)],
+      against: describePowerRequests(offRequests.map((request) => toRequestView(request, now))),
+      facts: [targetFacts, offRequests.map(({ id }) => id)],
     }
   }
-  const guards: Hold<GuardCode>[] = fed
-    .flatMap((host) => refusalsFor(state, host, 'recovery', now, undefined, cachedUnresponsiveHosts(state)))
+  const guards: Hold<GuardCode>[] = poweredHosts
+    .flatMap((host) => listPowerCutHolds(state, host, 'recovery', now, undefined, cachedUnresponsiveHosts(state)))
     .filter(({ code, sentence }) => !AUTOMATIC_ONLY_GUARDS.has(code) && !refusal.includes(sentence))
   // If the host is responding, there is no need to also report that it has not failed enough probe rounds.
   const isAlive = guards.some(({ code }) => code === 'host-alive')
-  const objections = guards.filter(({ code }) => !isAlive || code !== 'evidence-missing')
+  const relevantGuards = guards.filter(({ code }) => !isAlive || code !== 'evidence-missing')
   const notes = [
-    ...(modeOf(state) === 'dry-run'
+    ...(getEffectiveMode(state) === 'dry-run'
       ? ['Dry-run mode only blocks automatic actions. If you confirm, the power will really be cut.']
       : []),
     ...(order.protected && outlets.some((outlet) => outlet.protected)
@@ -169,8 +179,8 @@ function previewSwitch(order: SwitchOrderRequest, look: ViewContext, refusal: st
   ]
   return {
     will,
-    against: [...new Set([...notes, ...objections.map(({ sentence }) => sentence)])],
-    typeToConfirm: fed[0]?.name ?? order.target,
-    facts: [subject, notes, hosts.map(({ verdict }) => verdict), objections.map(({ code }) => code)],
+    against: [...new Set([...notes, ...relevantGuards.map(({ sentence }) => sentence)])],
+    typeToConfirm: poweredHosts[0]?.name ?? order.target,
+    facts: [targetFacts, notes, hosts.map(({ verdict }) => verdict), relevantGuards.map(({ code }) => code)],
   }
 }

@@ -8,21 +8,21 @@ import { night } from '../../../test/sim/power/story.ts'
 import type { Action } from '../../api/page.ts'
 import type { Route } from '../../api/route.ts'
 import { ROUTES, type RouteName } from '../../api/routes.ts'
-import { handleOperatorRequest } from '../../core/orders/take-order.ts'
+import { handleOperatorRequest } from '../../core/orders/handle-order.ts'
 import { Draft } from '../../core/state/draft.ts'
 import type { OperatorRequest, State } from '../../core/state/types.ts'
-import { later } from '../../core/time.ts'
+import { addMs } from '../../core/time.ts'
 import { createDisarmStore, DisarmService } from '../../engine/node-watchdog/disarm-service.ts'
-import { HaCluster } from '../../engine/node-watchdog/testing/ha-cluster.ts'
+import { FakeHaCluster } from '../../engine/node-watchdog/testing/ha-cluster.ts'
 import { ManualClock } from '../../engine/testing/manual-clock.ts'
 import { createTestRunner } from '../../engine/testing/runner.ts'
 import { MemoryServiceJournal } from '../../engine/testing/service-journal.ts'
-import { previewOf } from './preview.ts'
+import { buildPreview } from './preview.ts'
 
 async function preview(action: Action, current = healthySiteState(), over: Partial<FakeDaemon> = {}) {
   const before = structuredClone(current)
   const daemon = Object.assign(new FakeDaemon(current), over)
-  const found = await previewOf(daemon, action)
+  const found = await buildPreview(daemon, action)
   if (!found.ok) throw new Error(found.sentence)
   expect([daemon.orders, daemon.alerting?.asked, current]).toEqual([[], [], before])
   return found.value
@@ -96,14 +96,14 @@ test('the basis of a preview is stable over time, but changes if a reload moves 
   const hosts = POLICY.hosts.map((host) =>
     host.name === 'pve2' ? { ...host, levels: [[{ device: 'strip', outlet: '3' }]] } : host,
   )
-  expect(await basis(healthySiteState(), later(NOON, 5_000))).toBe(await basis(healthySiteState()))
+  expect(await basis(healthySiteState(), addMs(NOON, 5_000))).toBe(await basis(healthySiteState()))
   expect(await basis(healthySiteState({ policy: { ...POLICY, hosts } }))).not.toBe(await basis(healthySiteState()))
   expect(await basis(dead())).not.toBe(await basis(healthySiteState()))
 })
 
 function everything() {
   const clock = new ManualClock()
-  const ha = new HaCluster(clock)
+  const ha = new FakeHaCluster(clock)
   const journal = new MemoryServiceJournal()
   const store = createDisarmStore(journal)
   const watchdogs = new DisarmService({

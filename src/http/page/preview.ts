@@ -12,19 +12,19 @@ import { guestOrderRequest } from '../../api/guest-orders.ts'
 import type { Preview } from '../../api/page.ts'
 import { orderRequestSchema } from '../../api/power.ts'
 import { ROUTES, type RouteName } from '../../api/routes.ts'
-import { UPDATE_REQUESTS } from '../../api/updates.ts'
-import { upsForceRequest } from '../../api/ups.ts'
+import { formatDisarmWarning, formatForcedShutdownWarning } from '../../api/text/actions.ts'
+import { UPDATE_REQUEST_SCHEMAS } from '../../api/updates.ts'
+import { forcedShutdownRequest } from '../../api/ups.ts'
 import { singleLineString } from '../../api/values.ts'
-import { disarmWarning, forcedShutdownWarning } from '../../api/words/actions.ts'
-import { summaryOf } from '../../core/alerts/incidents/incident.ts'
-import { labelsForMatching, matchesAll, parseMatcher } from '../../core/alerts/routing/matchers.ts'
-import { asClause, count, durationText, list } from '../../core/phrase.ts'
-import { modeOf } from '../../core/state/initial.ts'
-import { planRisks } from '../../core/ups/risks.ts'
+import { getAlertSummary } from '../../core/alerts/incidents/incident.ts'
+import { getMatchLabels, matchesAll, parseMatcher } from '../../core/alerts/routing/matchers.ts'
+import { asClause, formatCount, formatDurationText, formatList } from '../../core/format.ts'
+import { getEffectiveMode } from '../../core/state/initial.ts'
+import { listPlanRisks } from '../../core/ups/risks.ts'
 import { configuredChannels } from '../../ports/alerting.ts'
 import type { Daemon } from '../../ports/daemon.ts'
-import type { DisarmRequest, NodeName } from '../../ports/node-watchdog.ts'
-import { type Parsed, parse } from '../answers.ts'
+import type { DisarmRequest, NodeSelector } from '../../ports/node-watchdog.ts'
+import { type InputValidationResult, validateInput } from '../responses.ts'
 import { abbreviateNames } from '../views/cluster.ts'
 import { previewGuestAction } from './guests.ts'
 import { type PreviewDetails, previewOrder } from './preview-order.ts'
@@ -40,11 +40,11 @@ const callerSchema = z.string()
  */
 const actionSchema = z.discriminatedUnion('order', [
   ...orderRequestSchema.options,
-  UPDATE_REQUESTS.run.extend({ order: z.literal('plan-update') }),
-  UPDATE_REQUESTS.run.extend({ order: z.literal('run-update') }),
-  UPDATE_REQUESTS.pause.extend({ order: z.literal('pause-update') }),
-  UPDATE_REQUESTS.resume.extend({ order: z.literal('resume-update') }),
-  UPDATE_REQUESTS.abort.extend({ order: z.literal('abort-update') }),
+  UPDATE_REQUEST_SCHEMAS.run.extend({ order: z.literal('plan-update') }),
+  UPDATE_REQUEST_SCHEMAS.run.extend({ order: z.literal('run-update') }),
+  UPDATE_REQUEST_SCHEMAS.pause.extend({ order: z.literal('pause-update') }),
+  UPDATE_REQUEST_SCHEMAS.resume.extend({ order: z.literal('resume-update') }),
+  UPDATE_REQUEST_SCHEMAS.abort.extend({ order: z.literal('abort-update') }),
   guestOrderRequest.extend({ order: z.enum(['start-guest', 'resume-guest']), name: z.string().optional() }),
   acknowledgeRequest.extend({ order: z.literal('acknowledge'), id: rowIdSchema }),
   silenceRequest.extend({ order: z.literal('silence') }),
@@ -53,61 +53,61 @@ const actionSchema = z.discriminatedUnion('order', [
   disarmRequest.extend({ order: z.literal('disarm'), node: nodeNameSchema }),
   armRequest.extend({ order: z.literal('arm'), node: nodeNameSchema }),
   z.strictObject({ order: z.literal('rehearse'), by: callerSchema }),
-  upsForceRequest.extend({ order: z.literal('force-shutdown'), by: callerSchema }),
+  forcedShutdownRequest.extend({ order: z.literal('force-shutdown'), by: callerSchema }),
 ])
 type ParsedAction = z.output<typeof actionSchema>
 
 /** Returns the effects and warnings of an `Action`, or a validation error. It changes nothing. */
-export async function previewOf(daemon: Daemon, given: object): Promise<Parsed<Preview>> {
-  const asked = parse(actionSchema, { ...given, by: 'preview' })
-  if (!asked.ok) return asked
-  const [route, { facts, against = [], ...foreseen }] = await previewAction(daemon, asked.value)
+export async function buildPreview(daemon: Daemon, input: object): Promise<InputValidationResult<Preview>> {
+  const parsed = validateInput(actionSchema, { ...input, by: 'preview' })
+  if (!parsed.ok) return parsed
+  const [route, { facts, against = [], ...details }] = await previewAction(daemon, parsed.value)
   const basis = createHash('sha256')
-    .update(JSON.stringify([facts, foreseen.refused?.code]))
+    .update(JSON.stringify([facts, details.refused?.code]))
     .digest('base64url')
-  return { ok: true, value: { ...foreseen, against, basis, call: apiRequestFor(route, asked.value) } }
+  return { ok: true, value: { ...details, against, basis, call: buildApiRequest(route, parsed.value) } }
 }
 
-function apiRequestFor(route: RouteName, asked: Readonly<Record<string, unknown>>): Preview['call'] {
-  const path = ROUTES[route].path.replace(/:(\w+)/, (_, name: string) => encodeURIComponent(String(asked[name])))
-  const elsewhere = route === 'orders' ? ['by'] : ['by', 'order', 'id', 'node', 'name']
-  return { path, body: Object.fromEntries(Object.entries(asked).filter(([name]) => !elsewhere.includes(name))) }
+function buildApiRequest(route: RouteName, action: Readonly<Record<string, unknown>>): Preview['call'] {
+  const path = ROUTES[route].path.replace(/:(\w+)/, (_, name: string) => encodeURIComponent(String(action[name])))
+  const omittedFields = route === 'orders' ? ['by'] : ['by', 'order', 'id', 'node', 'name']
+  return { path, body: Object.fromEntries(Object.entries(action).filter(([name]) => !omittedFields.includes(name))) }
 }
 
-async function previewAction(daemon: Daemon, asked: ParsedAction): Promise<[RouteName, PreviewDetails]> {
-  switch (asked.order) {
+async function previewAction(daemon: Daemon, action: ParsedAction): Promise<[RouteName, PreviewDetails]> {
+  switch (action.order) {
     case 'acknowledge':
-      return ['acknowledge', previewAcknowledge(daemon, asked.id)]
+      return ['acknowledge', previewAcknowledge(daemon, action.id)]
     case 'silence':
-      return ['silence', previewSilence(daemon, asked.matchers, asked.forMs)]
+      return ['silence', previewSilence(daemon, action.matchers, action.forMs)]
     case 'end-silence':
-      return ['endSilence', previewEndSilence(daemon, asked.id)]
+      return ['endSilence', previewEndSilence(daemon, action.id)]
     case 'drill':
-      return ['drill', previewDrill(daemon, asked.channel)]
+      return ['drill', previewDrill(daemon, action.channel)]
     case 'disarm':
-      return ['disarmNodeWatchdog', await previewDisarm(daemon, asked)]
+      return ['disarmNodeWatchdog', await previewDisarm(daemon, action)]
     case 'arm':
-      return ['armNodeWatchdog', previewArm(daemon, asked)]
+      return ['armNodeWatchdog', previewArm(daemon, action)]
     case 'plan-update':
-      return ['planUpdate', previewUpdate(daemon, asked)]
+      return ['planUpdate', previewUpdate(daemon, action)]
     case 'run-update':
-      return ['runUpdate', previewUpdate(daemon, asked)]
+      return ['runUpdate', previewUpdate(daemon, action)]
     case 'pause-update':
-      return ['pauseUpdate', previewUpdate(daemon, asked)]
+      return ['pauseUpdate', previewUpdate(daemon, action)]
     case 'resume-update':
-      return ['resumeUpdate', previewUpdate(daemon, asked)]
+      return ['resumeUpdate', previewUpdate(daemon, action)]
     case 'abort-update':
-      return ['abortUpdate', previewUpdate(daemon, asked)]
+      return ['abortUpdate', previewUpdate(daemon, action)]
     case 'start-guest':
-      return ['startGuest', await previewGuestAction(daemon, asked)]
+      return ['startGuest', await previewGuestAction(daemon, action)]
     case 'resume-guest':
-      return ['resumeGuest', await previewGuestAction(daemon, asked)]
+      return ['resumeGuest', await previewGuestAction(daemon, action)]
     case 'rehearse':
       return ['rehearseUps', previewRehearsal(daemon)]
     case 'force-shutdown':
-      return ['upsForce', previewForcedShutdown(daemon, asked.ups)]
+      return ['upsForce', previewForcedShutdown(daemon, action.ups)]
     default:
-      return ['orders', previewOrder(daemon, asked)]
+      return ['orders', previewOrder(daemon, action)]
   }
 }
 
@@ -118,14 +118,14 @@ function refusedPreview(code: string, sentence: string): PreviewDetails {
 function previewAcknowledge({ alerting }: Daemon, alert: number): PreviewDetails {
   const incident = alerting?.show(alert)?.incident
   if (incident === undefined) return refusedPreview('unknown-alert', `There is no alert ${alert}.`)
-  const what = asClause(summaryOf(incident))
-  if (incident.status !== 'firing') return refusedPreview('not-firing', `“${what}” has already been resolved.`)
+  const summary = asClause(getAlertSummary(incident))
+  if (incident.status !== 'firing') return refusedPreview('not-firing', `“${summary}” has already been resolved.`)
   if (incident.acknowledged !== undefined) {
-    return refusedPreview('already-acknowledged', `${incident.acknowledged.by} has already acknowledged “${what}”.`)
+    return refusedPreview('already-acknowledged', `${incident.acknowledged.by} has already acknowledged “${summary}”.`)
   }
   return {
     will: [
-      `There will be no more reminders or escalations for “${what}”.`,
+      `There will be no more reminders or escalations for “${summary}”.`,
       'The alert will stay on this page until it is resolved.',
     ],
   }
@@ -133,39 +133,44 @@ function previewAcknowledge({ alerting }: Daemon, alert: number): PreviewDetails
 
 function previewSilence({ alerting }: Daemon, texts: readonly string[], forMs: number): PreviewDetails {
   const parsed = texts.map(parseMatcher)
-  const wrong = parsed.find((each) => !each.ok)
-  if (wrong !== undefined) return refusedPreview('invalid-matcher', wrong.sentence)
-  const matchers = parsed.flatMap((each) => (each.ok ? [each.matcher] : []))
+  const invalidMatcher = parsed.find((result) => !result.ok)
+  if (invalidMatcher !== undefined) return refusedPreview('invalid-matcher', invalidMatcher.sentence)
+  const matchers = parsed.flatMap((result) => (result.ok ? [result.matcher] : []))
   const firing = alerting?.list({ status: 'firing', limit: MAX_ALERTS }) ?? []
-  const muted = firing.filter((incident) => matchesAll(matchers, labelsForMatching(incident)))
+  const muted = firing.filter((incident) => matchesAll(matchers, getMatchLabels(incident)))
   const atLeast = firing.length === MAX_ALERTS ? 'at least ' : ''
-  const which = muted.length === 0 ? '' : `: ${abbreviateNames(muted.map((incident) => asClause(summaryOf(incident))))}`
+  const alertList =
+    muted.length === 0 ? '' : `: ${abbreviateNames(muted.map((incident) => asClause(getAlertSummary(incident))))}`
   return {
     will: [
-      `For ${durationText(forMs)}, no notifications will be sent for alerts that match ${texts.join(' and ')}.`,
-      `This silences ${atLeast}${count(muted.length, 'firing alert')}${which}.`,
+      `For ${formatDurationText(forMs)}, no notifications will be sent for alerts that match ${texts.join(' and ')}.`,
+      `This silences ${atLeast}${formatCount(muted.length, 'firing alert')}${alertList}.`,
       'A silence does not prevent power cycles.',
     ],
     facts: muted.map((incident) => incident.id),
   }
 }
 
-function previewEndSilence({ alerting }: Daemon, number: number): PreviewDetails {
-  const found = alerting?.silences().find((each) => each.id === number)
-  if (found === undefined) return refusedPreview('unknown-silence', `There is no silence ${number}, or it has expired.`)
-  const which = `The silence for ${found.matchers.join(' and ')} (created by ${found.by})`
-  return { will: [`${which} will end. You will be notified of matching alerts that are still firing.`] }
+function previewEndSilence({ alerting }: Daemon, silenceId: number): PreviewDetails {
+  const found = alerting?.silences().find((silence) => silence.id === silenceId)
+  if (found === undefined)
+    return refusedPreview('unknown-silence', `There is no silence ${silenceId}, or it has expired.`)
+  const description = `The silence for ${found.matchers.join(' and ')} (created by ${found.by})`
+  return { will: [`${description} will end. You will be notified of matching alerts that are still firing.`] }
 }
 
-function previewDrill({ alerting }: Daemon, only: string | undefined): PreviewDetails {
-  const all = alerting === undefined ? [] : configuredChannels(alerting.status()).map(({ channel }) => channel)
-  if (all.length === 0) return refusedPreview('no-channel', 'No notification channel is configured.')
-  if (only !== undefined && !all.includes(only)) {
-    return refusedPreview('no-channel', `There is no channel named ${only}. Configured: ${list(all)}.`)
+function previewDrill({ alerting }: Daemon, channelName: string | undefined): PreviewDetails {
+  const channelNames = alerting === undefined ? [] : configuredChannels(alerting.status()).map(({ channel }) => channel)
+  if (channelNames.length === 0) return refusedPreview('no-channel', 'No notification channel is configured.')
+  if (channelName !== undefined && !channelNames.includes(channelName)) {
+    return refusedPreview(
+      'no-channel',
+      `There is no channel named ${channelName}. Configured: ${formatList(channelNames)}.`,
+    )
   }
   return {
     will: [
-      `A test alert will be sent through ${only ?? 'every channel'}, and the watchdog will check that it arrives.`,
+      `A test alert will be sent through ${channelName ?? 'every channel'}, and the watchdog will check that it arrives.`,
       'Everyone who reads these notifications will see it, marked as a test.',
     ],
   }
@@ -175,22 +180,22 @@ async function previewDisarm(daemon: Daemon, request: DisarmRequest): Promise<Pr
   const watchdogs = daemon.nodeWatchdogs?.()
   if (watchdogs === undefined) return refusedPreview('no-such-node', 'No Proxmox cluster is configured.')
   const { forMs } = request
-  const why = await watchdogs.whyNotDisarm(request)
+  const refusal = await watchdogs.findDisarmBlocker(request)
   return {
     will: [
-      `The watchdog of ${request.node} will be disarmed ${forMs === undefined ? 'permanently' : `for ${durationText(forMs)}, and then armed again`}.`,
+      `The watchdog of ${request.node} will be disarmed ${forMs === undefined ? 'permanently' : `for ${formatDurationText(forMs)}, and then armed again`}.`,
     ],
-    against: [disarmWarning(request.node, forMs === undefined)],
-    refused: why && { code: why.code, sentence: why.sentence },
+    against: [formatDisarmWarning(request.node, forMs === undefined)],
+    refused: refusal && { code: refusal.code, sentence: refusal.sentence },
     typeToConfirm: request.node,
   }
 }
 
-function previewArm(daemon: Daemon, name: NodeName): PreviewDetails {
-  const work = daemon.nodeWatchdogs?.()?.work(name)
-  if (work === undefined)
+function previewArm(daemon: Daemon, name: NodeSelector): PreviewDetails {
+  const progress = daemon.nodeWatchdogs?.()?.work(name)
+  if (progress === undefined)
     return refusedPreview('no-such-node', `The name ${name.node} does not match exactly one Proxmox node.`)
-  const { row } = work
+  const { row } = progress
   return {
     will: [
       `The watchdog of ${name.node} will be armed again. If HA is in use, the node will reset itself if it loses quorum.`,
@@ -216,9 +221,12 @@ function previewForcedShutdown(daemon: Daemon, unit: string): PreviewDetails {
   if (ups?.units.some(({ name }) => name === unit) !== true)
     return refusedPreview('not-found', `There is no UPS named ${unit}.`)
   const hosts = ups.hosts.filter(({ units }) => units.includes(unit)).map(({ host }) => host)
-  const mode = modeOf(state)
+  const mode = getEffectiveMode(state)
   return {
-    will: [forcedShutdownWarning(unit), ...(hosts.length === 0 ? [] : [`This UPS powers ${abbreviateNames(hosts)}.`])],
+    will: [
+      formatForcedShutdownWarning(unit),
+      ...(hosts.length === 0 ? [] : [`This UPS powers ${abbreviateNames(hosts)}.`]),
+    ],
     against: [
       'The shutdown cannot be stopped once it has begun.',
       ...(mode === 'act'
@@ -226,7 +234,7 @@ function previewForcedShutdown(daemon: Daemon, unit: string): PreviewDetails {
         : [
             'In dry-run mode the watchdog will not shut anything down, but the forced shutdown command will still be sent to the UPS. Running hosts may lose power.',
           ]),
-      ...planRisks(state, ups).flatMap(({ grave, sentence }) => (grave ? [sentence] : [])),
+      ...listPlanRisks(state, ups).flatMap(({ grave, sentence }) => (grave ? [sentence] : [])),
     ],
     typeToConfirm: unit,
     facts: [hosts, mode],

@@ -2,11 +2,11 @@ import type { Action, AlertRow, OverviewSections, ProblemRow, Tone } from '../..
 import type { PowerRequest } from '../../api/power.ts'
 import type { Problem } from '../../api/problems.ts'
 import type { Status } from '../../api/status.ts'
-import { healthySentence, isolationNotice } from '../../api/words/status.ts'
+import { formatHealthySummary, formatIsolationNotice } from '../../api/text/status.ts'
 import type { ClusterModel } from '../../core/cluster/model-types.ts'
-import { asClause, count } from '../../core/phrase.ts'
-import type { At } from '../../core/time.ts'
-import { guestActionOf } from './guests.ts'
+import { asClause, formatCount } from '../../core/format.ts'
+import type { Instant } from '../../core/time.ts'
+import { getGuestAction } from './guests.ts'
 import { compareByTone, toStableTimestamp } from './rows.ts'
 
 const SEVERITY_TONES: Readonly<Record<Problem['severity'], Tone>> = {
@@ -20,15 +20,15 @@ const SEVERITY_TONES: Readonly<Record<Problem['severity'], Tone>> = {
  * Converts the problems into rows for the page, and adds the action that resolves each one. It does not evaluate any
  * conditions itself.
  */
-export function problemRows(
+export function buildProblemRows(
   status: Status,
   models: readonly ClusterModel[],
   alerts: readonly AlertRow[],
-  now: At,
+  now: Instant,
 ): ProblemRow[] {
   return (status.problems ?? []).map((problem) => {
     const { id, kind, planned, title, detail, doing, due, action, acknowledgedBy, silenced, runbook } = problem
-    const alert = alerts.find((each) => each.id === problem.alerts[0])
+    const alert = alerts.find((row) => row.id === problem.alerts[0])
     return {
       ...{ id, kind, planned, title: asClause(title), doing, action, acknowledgedBy, silenced, runbook },
       // The probe results of a failed host are shown on the host screen instead.
@@ -39,14 +39,14 @@ export function problemRows(
       consequences: problem.consequences
         .map(({ sentence, severity, alert }) => ({ sentence, tone: SEVERITY_TONES[severity], alert }))
         .sort(compareByTone),
-      link: linkOf(problem),
+      link: buildProblemLink(problem),
       alert: alert && { id: alert.id, matchers: alert.matchers },
-      remedy: remedyOf(problem, status, models),
+      remedy: findRemedy(problem, status, models),
     }
   })
 }
 
-function linkOf({ kind, host, cluster, guest, runbook, alerts: [alert] }: Problem): ProblemRow['link'] {
+function buildProblemLink({ kind, host, cluster, guest, runbook, alerts: [alert] }: Problem): ProblemRow['link'] {
   if (kind === 'power') return { screen: 'ups' }
   if (kind === 'storage') return { screen: 'storage' }
   if (runbook?.match(/^pbs|backup/)) return { screen: 'backups' }
@@ -55,13 +55,13 @@ function linkOf({ kind, host, cluster, guest, runbook, alerts: [alert] }: Proble
   return alert === undefined ? undefined : { screen: 'alerts', id: String(alert) }
 }
 
-function remedyOf(problem: Problem, status: Status, models: readonly ClusterModel[]): Action | undefined {
+function findRemedy(problem: Problem, status: Status, models: readonly ClusterModel[]): Action | undefined {
   const { cluster = '', host } = problem
-  const request = requestShownBy(problem, status.requests)
+  const request = findProblemRequest(problem, status.requests)
   if (request !== undefined) return actionToEndRequest(request)
   const guest =
-    problem.guest && models.find((each) => each.cluster === cluster)?.guests.find(({ id }) => id === problem.guest)
-  if (guest) return guestActionOf(guest, cluster)
+    problem.guest && models.find((model) => model.cluster === cluster)?.guests.find(({ id }) => id === problem.guest)
+  if (guest) return getGuestAction(guest, cluster)
   const isLockedOut = problem.kind === 'host' && status.hosts.some(({ name, lockout }) => name === host && lockout)
   return isLockedOut && host !== undefined ? { order: 'clear-lockout', host } : undefined
 }
@@ -70,14 +70,14 @@ function remedyOf(problem: Problem, status: Status, models: readonly ClusterMode
  * Returns the pause, maintenance or power-off request that a problem describes. Maintenance takes precedence, as it
  * does in the problem list.
  */
-export function requestShownBy(
+export function findProblemRequest(
   { id }: Pick<Problem, 'id'>,
   requests: readonly PowerRequest[],
 ): PowerRequest | undefined {
-  const ofHost = requests.filter(({ target }) => id === `host/${target}`)
+  const hostRequests = requests.filter(({ target }) => id === `host/${target}`)
   return (
-    ofHost.find(({ purpose }) => purpose === 'maintenance') ??
-    ofHost.find(({ goal }) => goal === 'off') ??
+    hostRequests.find(({ purpose }) => purpose === 'maintenance') ??
+    hostRequests.find(({ goal }) => goal === 'off') ??
     requests.findLast(
       ({ target, purpose, goal }) => id === `pause/${target}` && purpose === 'operator' && goal === 'hands-off',
     )
@@ -93,26 +93,29 @@ export function actionToEndRequest({ purpose, goal, target }: PowerRequest): Act
 }
 
 /** Chooses the headline: the first problem, or else the work in progress, or else the state of the hosts. */
-export function headlineOf(
+export function buildHeadline(
   status: Status,
   problems: readonly ProblemRow[],
   unlistedAlerts: number,
 ): OverviewSections['headline'] {
   const { health, hosts } = status
   // An unhealthy or isolated watchdog comes first, because it makes everything else on the page unreliable.
-  const [doubt] = health.live ? isolationNotice(status) : [`The watchdog is unhealthy. ${health.reasons.join(' ')}`]
-  if (doubt !== undefined) return { tone: 'critical', sentence: doubt }
-  const lead =
+  const [watchdogWarning] = health.live
+    ? formatIsolationNotice(status)
+    : [`The watchdog is unhealthy. ${health.reasons.join(' ')}`]
+  if (watchdogWarning !== undefined) return { tone: 'critical', sentence: watchdogWarning }
+  const topProblem =
     problems.find(({ kind, tone }) => kind === 'power' || tone === 'critical' || tone === 'warning') ??
     problems.find(({ kind, planned }) => planned && kind !== 'pause')
-  if (lead !== undefined) return { tone: lead.tone, sentence: `${lead.title}.`, problem: lead.id }
+  if (topProblem !== undefined)
+    return { tone: topProblem.tone, sentence: `${topProblem.title}.`, problem: topProblem.id }
   if (unlistedAlerts > 0)
     return {
       tone: 'warning',
-      sentence: `${count(unlistedAlerts, 'older alert is', 'older alerts are')} firing but not listed.`,
+      sentence: `${formatCount(unlistedAlerts, 'older alert is', 'older alerts are')} firing but not listed.`,
     }
-  const up = hosts.filter(({ verdict }) => verdict === 'up').length
-  if (health.ready && up < hosts.length)
-    return { tone: 'unknown', sentence: `${up} of ${count(hosts.length, 'host is', 'hosts are')} up.` }
-  return { tone: health.ready && up > 0 ? 'ok' : 'unknown', sentence: healthySentence(hosts, health.ready) }
+  const upCount = hosts.filter(({ verdict }) => verdict === 'up').length
+  if (health.ready && upCount < hosts.length)
+    return { tone: 'unknown', sentence: `${upCount} of ${formatCount(hosts.length, 'host is', 'hosts are')} up.` }
+  return { tone: health.ready && upCount > 0 ? 'ok' : 'unknown', sentence: formatHealthySummary(hosts, health.ready) }
 }

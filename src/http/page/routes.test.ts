@@ -1,7 +1,7 @@
 import { afterEach, beforeEach, expect, test } from 'vitest'
 import { startTestServer, type TestServer, until } from '../../../test/faces/serving.ts'
 import { type OverviewUpdate, PAGE_PATHS } from '../../api/page.ts'
-import { addToken } from '../../app/access/manage.ts'
+import { addToken } from '../../app/access/manage-accounts.ts'
 import { MAX_PAGE_STREAMS } from './feed.ts'
 
 let served: TestServer

@@ -3,22 +3,22 @@ import { gzip } from 'node:zlib'
 import type { Context, Hono } from 'hono'
 import { z } from 'zod'
 import { GRAPH_RANGES, PAGE_PATHS } from '../../api/page.ts'
-import { hostOf } from '../../core/power/arbiter.ts'
+import { findHostPolicy } from '../../core/power/arbiter.ts'
 import type { Daemon } from '../../ports/daemon.ts'
-import { visitorOf } from '../access/visitor.ts'
-import { bodyOf, errorResponse } from '../answers.ts'
+import { getVisitor } from '../access/visitor.ts'
+import { errorResponse, parseJsonBody } from '../responses.ts'
 import { streamEvents } from '../server-sent-events.ts'
 import { MAX_PAGE_STREAMS, OverviewFeed } from './feed.ts'
-import { guestDetailsOf, guestListOf } from './guests.ts'
-import { historyOf } from './hosts.ts'
+import { buildGuestList, loadGuestDetails } from './guests.ts'
+import { buildHostHistory } from './hosts.ts'
 import { createOverviewBuilder } from './overview.ts'
 import { createForecaster } from './plan.ts'
 
-export type PageApiOptions = {
+export type PageApiDeps = {
   readonly daemon: Daemon
-  readonly onFault?: (error: unknown) => void
+  readonly onInternalError?: (error: unknown) => void
   /** Aborting this signal ends streams and forecasts. */
-  readonly closing: AbortSignal
+  readonly closeSignal: AbortSignal
 }
 
 const MIN_COMPRESS_BYTES = 4_096
@@ -27,41 +27,45 @@ const MIN_COMPRESS_BYTES = 4_096
  * Adds the private routes of the page. The caller has already checked read access, and none of these routes changes
  * anything.
  */
-export function addPageApi(app: Hono, { daemon, onFault, closing }: PageApiOptions): void {
-  const feed = new OverviewFeed({ overview: createOverviewBuilder(daemon), wallMs: () => daemon.now().wallMs, onFault })
-  const forecast = createForecaster(daemon, closing)
-  closing.addEventListener('abort', () => feed.hangUp(), { once: true })
+export function addPageApi(app: Hono, { daemon, onInternalError, closeSignal }: PageApiDeps): void {
+  const feed = new OverviewFeed({
+    overview: createOverviewBuilder(daemon),
+    wallMs: () => daemon.now().wallMs,
+    onInternalError,
+  })
+  const forecast = createForecaster(daemon, closeSignal)
+  closeSignal.addEventListener('abort', () => feed.disconnect(), { once: true })
 
   app.get(PAGE_PATHS.overview, async (context) =>
     compressedJsonResponse(context, await feed.poll(context.req.query('after'))),
   )
 
   app.get(PAGE_PATHS.stream, (context) => {
-    if (closing.aborted) return errorResponse(context, 'unavailable', 'The watchdog is stopping.')
+    if (closeSignal.aborted) return errorResponse(context, 'unavailable', 'The watchdog is stopping.')
     if (feed.isFull) {
       const sentence = `${MAX_PAGE_STREAMS} browser tabs are already receiving live updates, which is the limit. Poll ${PAGE_PATHS.overview} instead.`
       return errorResponse(context, 'too-many-streams', sentence)
     }
-    const visitor = visitorOf(context)
-    return streamEvents(context, (out) => feed.follow(out, context.req.query('after'), () => visitor.mayStillRead()))
+    const visitor = getVisitor(context)
+    return streamEvents(context, (out) => feed.follow(out, context.req.query('after'), () => visitor.canStillRead()))
   })
 
   app.get(PAGE_PATHS.history, (context) => {
     const host = context.req.param('host')
-    if (hostOf(daemon.state(), host) === undefined)
+    if (findHostPolicy(daemon.state(), host) === undefined)
       return errorResponse(context, 'no-such-host', `There is no host ${host}.`)
     const { range = 'hour' } = context.req.query()
     const spanMs = new Map(Object.entries(GRAPH_RANGES)).get(range)
     if (spanMs === undefined)
       return errorResponse(context, 'bad-request', 'The range must be hour, day, week or month.')
-    return compressedJsonResponse(context, historyOf(daemon, host, spanMs))
+    return compressedJsonResponse(context, buildHostHistory(daemon, host, spanMs))
   })
 
-  app.get(PAGE_PATHS.guests, (context) => compressedJsonResponse(context, guestListOf(daemon)))
+  app.get(PAGE_PATHS.guests, (context) => compressedJsonResponse(context, buildGuestList(daemon)))
 
   app.get(PAGE_PATHS.guest, async (context) => {
     const { id = '' } = context.req.query()
-    const details = await guestDetailsOf(daemon, id)
+    const details = await loadGuestDetails(daemon, id)
     return details === undefined
       ? errorResponse(context, 'no-such-target', `There is no guest ${id}. It may have been removed.`)
       : compressedJsonResponse(context, details)
@@ -69,24 +73,24 @@ export function addPageApi(app: Hono, { daemon, onFault, closing }: PageApiOptio
 
   app.get(PAGE_PATHS.plan, async (context) => {
     if (daemon.state().policy.ups === undefined) return errorResponse(context, 'not-found', 'No UPS is configured.')
-    const planned = await forecast()
-    return planned.ok
-      ? compressedJsonResponse(context, planned.plan)
-      : errorResponse(context, 'unavailable', planned.sentence)
+    const result = await forecast()
+    return result.ok
+      ? compressedJsonResponse(context, result.plan)
+      : errorResponse(context, 'unavailable', result.sentence)
   })
 
   app.post(PAGE_PATHS.preview, async (context) => {
     // A preview needs the operator role, because it may query Proxmox or log in to a node.
-    const { by, mayAct } = visitorOf(context)
+    const { by, mayAct } = getVisitor(context)
     if (!mayAct)
       return errorResponse(
         context,
         by === undefined ? 'unauthorized' : 'forbidden',
         'Log in as an operator to make changes.',
       )
-    const body = await bodyOf(context, z.looseObject({}))
-    const { previewOf } = await import('./preview.ts')
-    const preview = body.ok ? await previewOf(daemon, body.value) : body
+    const body = await parseJsonBody(context, z.looseObject({}))
+    const { buildPreview } = await import('./preview.ts')
+    const preview = body.ok ? await buildPreview(daemon, body.value) : body
     return preview.ok ? context.json(preview.value) : errorResponse(context, 'bad-request', preview.sentence)
   })
 }
@@ -98,7 +102,7 @@ export function addPageApi(app: Hono, { daemon, onFault, closing }: PageApiOptio
 async function compressedJsonResponse(context: Context, value: object): Promise<Response> {
   const text = JSON.stringify(value)
   const headers = { 'content-type': 'application/json', 'cache-control': 'no-store' }
-  const takesGzip = /\bgzip\s*(?:,|$)/.test(context.req.header('accept-encoding') ?? '')
-  if (!takesGzip || text.length < MIN_COMPRESS_BYTES) return context.body(text, 200, headers)
+  const acceptsGzip = /\bgzip\s*(?:,|$)/.test(context.req.header('accept-encoding') ?? '')
+  if (!acceptsGzip || text.length < MIN_COMPRESS_BYTES) return context.body(text, 200, headers)
   return context.body(new Uint8Array(await promisify(gzip)(text)), 200, { ...headers, 'content-encoding': 'gzip' })
 }

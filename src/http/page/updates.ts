@@ -1,34 +1,34 @@
 import type { OverviewSections, UpdateAction } from '../../api/page.ts'
-import { patchDetailOf } from '../../api/words/patching.ts'
+import { formatPatchDetails } from '../../api/text/patching.ts'
 import {
   describeChangesToUndo,
+  describeHostUpdateState,
   describeUpdateAbort,
+  describeUpdateSchedule,
   describeUpdateStart,
-  hostDetails,
-  hostState,
+  formatHostUpdateDetails,
+  formatRunProgress,
   isBeingUpdated,
-  isDone,
-  NOT_CONFIGURED,
-  progressOf,
-  scheduleSentence,
-} from '../../api/words/updates.ts'
-import { holdsOn } from '../../core/actions/holds.ts'
+  isHostUpdateDone,
+  UPDATES_NOT_CONFIGURED_MESSAGE,
+} from '../../api/text/updates.ts'
+import { listActiveHolds } from '../../core/actions/holds.ts'
 import type { ClusterModel } from '../../core/cluster/model-types.ts'
-import { summaryOf } from '../../core/patching/run.ts'
-import type { At } from '../../core/time.ts'
+import { summarizePatchRun } from '../../core/patching/run.ts'
+import type { Instant } from '../../core/time.ts'
 import type { Daemon } from '../../ports/daemon.ts'
 import { abbreviateNames } from '../views/cluster.ts'
-import { toPastTime } from '../views/moments.ts'
-import { updatesOf } from '../views/updates.ts'
+import { toPastTime } from '../views/timestamps.ts'
+import { buildUpdatesView } from '../views/updates.ts'
 import type { PreviewDetails } from './preview-order.ts'
 import { toStableTimestamp } from './rows.ts'
 
-export function updatesSection(daemon: Daemon, now: At): OverviewSections['updates'] {
-  const { schedule, run } = updatesOf(daemon, now)
-  const isLive = run !== undefined && run.ended === undefined
-  if (schedule === undefined && !isLive) return null
+export function buildUpdatesSection(daemon: Daemon, now: Instant): OverviewSections['updates'] {
+  const { schedule, run } = buildUpdatesView(daemon, now)
+  const isActive = run !== undefined && run.ended === undefined
+  if (schedule === undefined && !isActive) return null
   return {
-    schedule: schedule === undefined ? NOT_CONFIGURED : scheduleSentence(schedule),
+    schedule: schedule === undefined ? UPDATES_NOT_CONFIGURED_MESSAGE : describeUpdateSchedule(schedule),
     hosts: schedule?.hosts ?? [],
     securityOnly: daemon.state().policy.updates?.securityOnly === true,
     windowClosed: schedule?.opens !== undefined,
@@ -37,26 +37,26 @@ export function updatesSection(daemon: Daemon, now: At): OverviewSections['updat
       state: run.state,
       since: toStableTimestamp(run.ended ?? run.started, now),
       // The estimated time left is shown only in the problem list.
-      progress: progressOf({ ...run, leftMs: undefined }),
-      doneRatio: run.hosts.filter(isDone).length / run.hosts.length,
+      progress: formatRunProgress({ ...run, leftMs: undefined }),
+      doneRatio: run.hosts.filter(isHostUpdateDone).length / run.hosts.length,
       sentences: [
         // While the update is active, the problem list shows what it is doing or why it has stopped.
-        ...(isLive ? [] : [run.sentence]),
+        ...(isActive ? [] : [run.sentence]),
         ...(run.state === 'paused' || run.state === 'stopped' ? describeChangesToUndo(run) : []),
       ],
-      hosts: (isLive ? run.hosts : []).map((host) => ({
+      hosts: (isActive ? run.hosts : []).map((host) => ({
         name: host.host,
-        ...hostState(host, run),
+        ...describeHostUpdateState(host, run),
         // The current step of a running update is planned work, so it is shown as information and not as a warning.
         ...(run.state === 'running' && isBeingUpdated(host, run) && { tone: 'info' as const }),
         since: isBeingUpdated(host, run) ? toStableTimestamp(host.since, now) : undefined,
-        details: hostDetails(host),
+        details: formatHostUpdateDetails(host),
       })),
     },
   }
 }
 
-export function pendingUpdatesOf(models: readonly ClusterModel[]): OverviewSections['pendingUpdates'] {
+export function buildPendingUpdates(models: readonly ClusterModel[]): OverviewSections['pendingUpdates'] {
   return models
     .flatMap(({ cluster, nodes }) =>
       nodes.map((node) => ({
@@ -68,14 +68,17 @@ export function pendingUpdatesOf(models: readonly ClusterModel[]): OverviewSecti
     .filter(({ packages, needsReboot }) => packages !== undefined || needsReboot)
 }
 
-export function patchingSection(daemon: Daemon, now: At): OverviewSections['patching'] {
+export function buildPatchingSection(daemon: Daemon, now: Instant): OverviewSections['patching'] {
   const [run] = daemon.patchRuns?.() ?? []
   if (run === undefined) return null
-  const current = run.guests.find(({ state }) => state === 'running')
+  const runningGuest = run.guests.find(({ state }) => state === 'running')
   return {
     state: run.state,
     started: toStableTimestamp(toPastTime(run.startedAt, now), now),
-    sentences: [summaryOf(run), ...(current === undefined ? [] : [`${current.name}: ${patchDetailOf(current)}`])],
+    sentences: [
+      summarizePatchRun(run),
+      ...(runningGuest === undefined ? [] : [`${runningGuest.name}: ${formatPatchDetails(runningGuest)}`]),
+    ],
   }
 }
 
@@ -86,7 +89,7 @@ const refusedPreview = (code: string, sentence: string): PreviewDetails => ({ wi
  * action runs apt.
  */
 export function previewUpdate(daemon: Daemon, action: UpdateAction): PreviewDetails {
-  const { run: last } = updatesOf(daemon, daemon.now())
+  const { run: last } = buildUpdatesView(daemon, daemon.now())
   const run = last?.ended === undefined ? last : undefined
   if (action.order === 'plan-update' || action.order === 'run-update') {
     return run === undefined
@@ -104,7 +107,7 @@ export function previewUpdate(daemon: Daemon, action: UpdateAction): PreviewDeta
     case 'resume-update':
       return {
         will: [
-          `The update will continue${action.now === true ? ', even outside the update windows' : ''}: ${progressOf(run)}.`,
+          `The update will continue${action.now === true ? ', even outside the update windows' : ''}: ${formatRunProgress(run)}.`,
         ],
         against: run.state === 'stopped' ? [run.sentence] : [],
         facts: [run.id, run.state, run.code],
@@ -123,20 +126,20 @@ export function previewUpdate(daemon: Daemon, action: UpdateAction): PreviewDeta
 function previewStart(daemon: Daemon, action: UpdateAction & { order: 'plan-update' | 'run-update' }): PreviewDetails {
   const state = daemon.state()
   const policy = state.policy.updates
-  if (policy === undefined) return refusedPreview('not-configured', NOT_CONFIGURED)
+  if (policy === undefined) return refusedPreview('not-configured', UPDATES_NOT_CONFIGURED_MESSAGE)
   const { only = policy.hosts, securityOnly = policy.securityOnly } = action
   if (action.order === 'plan-update') {
     return {
       will: [`\`apt-get update\` and the checks will run on ${abbreviateNames(only)}. Nothing will be installed.`],
     }
   }
-  const [hold] = holdsOn(state, 'update-order', {}, daemon.now())
+  const [hold] = listActiveHolds(state, 'update-order', {}, daemon.now())
   if (hold !== undefined) return refusedPreview(hold.code, hold.sentence)
-  const waits = action.now !== true && (daemon.updates?.()?.windowOpensInMs() ?? 0) > 0
+  const waitsForWindow = action.now !== true && (daemon.updates?.()?.windowOpensInMs() ?? 0) > 0
   return {
     will: [
       describeUpdateStart(abbreviateNames(only)),
-      `It will install ${securityOnly ? 'security updates only' : 'all updates'}, starting ${waits ? 'when the next window opens' : 'now'}.`,
+      `It will install ${securityOnly ? 'security updates only' : 'all updates'}, starting ${waitsForWindow ? 'when the next window opens' : 'now'}.`,
       'All hosts will be checked before any changes are made. Use Plan to see the results of those checks first.',
     ],
     against: [
@@ -146,6 +149,6 @@ function previewStart(daemon: Daemon, action: UpdateAction & { order: 'plan-upda
       ...(policy.onHungReboot === 'cycle' ? ['If a host hangs while rebooting, it will be power-cycled.'] : []),
     ],
     typeToConfirm: 'update',
-    facts: [policy, waits],
+    facts: [policy, waitsForWindow],
   }
 }

@@ -1,17 +1,17 @@
 import { SECTIONS } from '../../core/cluster/sections.ts'
 import type {
-  Backups,
+  BackupSettings,
   ClusterStatus,
   NodeView,
   ReadError,
-  Replication,
+  ReplicationStatus,
   Section,
   TimedReading,
 } from '../../core/cluster/types.ts'
 import type { QDevice } from '../../core/state/features/update-observation.ts'
 import { elapsedMs } from '../../core/time.ts'
-import { labelText, MetricText } from '../metric-text.ts'
-import { type ResourceRows, rowsOf, writeResources } from './resources.ts'
+import { formatLabels, MetricText } from '../metric-text.ts'
+import { type ResourceRows, toResourceRows, writeResources } from './resources.ts'
 import type { NodeLocalData, ScrapeData } from './target.ts'
 
 export type MetricGroups = { readonly cluster: boolean; readonly node: boolean }
@@ -20,19 +20,19 @@ export type MetricGroups = { readonly cluster: boolean; readonly node: boolean }
  * Renders one scrape with the names and labels of prometheus-pve-exporter 3.10
  * (https://github.com/prometheus-pve/prometheus-pve-exporter), so that its dashboards and rules keep working.
  */
-export function renderPve(scope: ScrapeData, parts: MetricGroups): string {
+export function renderPve(data: ScrapeData, groups: MetricGroups): string {
   const text = new MetricText()
-  const { resources, status } = scope
-  if (parts.cluster) {
-    const rows = resources === undefined ? undefined : rowsOf(resources)
+  const { resources, status } = data
+  if (groups.cluster) {
+    const rows = resources === undefined ? undefined : toResourceRows(resources)
     if (status !== undefined || rows !== undefined) writeUpMetric(status, rows, text)
     if (rows !== undefined) writeResources(rows, text)
-    writeCluster(scope, text)
+    writeCluster(data, text)
   }
-  if (parts.node) {
-    writeNodes(scope.nodes, new Map(resources?.guests.map(({ vmid, type }) => [vmid, type])), text)
+  if (groups.node) {
+    writeNodes(data.nodes, new Map(resources?.guests.map(({ vmid, type }) => [vmid, type])), text)
   }
-  writeScrapeMetrics(scope, text)
+  writeScrapeMetrics(data, text)
   return text.toString()
 }
 
@@ -46,8 +46,9 @@ function writeUpMetric(status: ClusterStatus | undefined, rows: ResourceRows | u
     'gauge',
     'Whether the node is online, the guest is running, the storage is available, or the cluster has quorum.',
   )
-  if (status?.name !== undefined) text.sample('pve_up', labelText({ id: clusterId(status) }), status.quorate)
-  for (const { name, online } of status?.members ?? []) text.sample('pve_up', labelText({ id: `node/${name}` }), online)
+  if (status?.name !== undefined) text.sample('pve_up', formatLabels({ id: clusterId(status) }), status.quorate)
+  for (const { name, online } of status?.members ?? [])
+    text.sample('pve_up', formatLabels({ id: `node/${name}` }), online)
   for (const row of rows?.guests ?? []) text.sample('pve_up', row.labels, row.alive && row.status === 'running')
   for (const row of rows?.storages ?? []) text.sample('pve_up', row.labels, row.alive && row.status === 'available')
 }
@@ -59,14 +60,14 @@ function writeCluster({ status, resources, version, backups, qdevice }: ScrapeDa
     text.family('pve_node_info', 'gauge', 'Information about the node, as labels.')
     for (const { name, nodeId } of status.members) {
       const labels = { id: `node/${name}`, level: levels.get(name) ?? '', name, nodeid: String(nodeId) }
-      text.sample('pve_node_info', labelText(labels), 1)
+      text.sample('pve_node_info', formatLabels(labels), 1)
     }
     writeClusterInfo(status, text)
   }
   if (version !== undefined) {
     text.family('pve_version_info', 'gauge', 'The Proxmox VE version, as labels.')
     const { release, repoId, version: full } = version
-    text.sample('pve_version_info', labelText({ release, repoid: repoId, version: full }), 1)
+    text.sample('pve_version_info', formatLabels({ release, repoid: repoId, version: full }), 1)
   }
   if (backups !== undefined) writeBackups(backups, status, text)
   if (qdevice !== undefined && status?.name !== undefined) writeQDevice(qdevice, clusterId(status), text)
@@ -83,24 +84,24 @@ function writeClusterInfo(status: ClusterStatus, text: MetricText): void {
     quorate: status.quorate ? '1' : '0',
     version: String(status.configVersion ?? ''),
   }
-  text.sample('pve_cluster_info', labelText(labels), 1)
+  text.sample('pve_cluster_info', formatLabels(labels), 1)
 }
 
-function writeBackups({ notBackedUp }: Backups, status: ClusterStatus | undefined, text: MetricText): void {
+function writeBackups({ notBackedUp }: BackupSettings, status: ClusterStatus | undefined, text: MetricText): void {
   text.family('pve_not_backed_up_total', 'gauge', 'Number of guests not covered by any backup job.')
   // A standalone node has no cluster name, so its own name is used.
   const name = status?.name ?? status?.members.find(({ local }) => local)?.name
   if (name !== undefined) {
-    text.sample('pve_not_backed_up_total', labelText({ id: `cluster/${name}` }), notBackedUp.length)
+    text.sample('pve_not_backed_up_total', formatLabels({ id: `cluster/${name}` }), notBackedUp.length)
   }
   text.family('pve_not_backed_up_info', 'gauge', 'Set to 1 for each guest not covered by any backup job.')
-  for (const { id } of notBackedUp) text.sample('pve_not_backed_up_info', labelText({ id }), 1)
+  for (const { id } of notBackedUp) text.sample('pve_not_backed_up_info', formatLabels({ id }), 1)
 }
 
 function writeQDevice(qdevice: QDevice, id: string, text: MetricText): void {
   if (qdevice.state === 'none') return
   text.family('pve_qdevice_up', 'gauge', 'Whether the QDevice is connected.')
-  text.sample('pve_qdevice_up', labelText({ id }), qdevice.state === 'connected')
+  text.sample('pve_qdevice_up', formatLabels({ id }), qdevice.state === 'connected')
   text.family('pve_qdevice_info', 'gauge', 'Information about the QDevice, as labels.')
   const labels = {
     algorithm: qdevice.algorithm ?? '',
@@ -111,7 +112,7 @@ function writeQDevice(qdevice: QDevice, id: string, text: MetricText): void {
     state: qdevice.words.split(',')[0] ?? '',
     tie_breaker: qdevice.tieBreaker ?? '',
   }
-  text.sample('pve_qdevice_info', labelText(labels), 1)
+  text.sample('pve_qdevice_info', formatLabels(labels), 1)
 }
 
 /** Writes the metrics that each node reports only for itself: the settings of its guests, and its replication jobs. */
@@ -119,11 +120,11 @@ function writeNodes(nodes: readonly NodeLocalData[], guestTypes: ReadonlyMap<num
   text.family('pve_onboot_status', 'gauge', 'Whether the guest starts when its node boots.')
   for (const { node, guests = {} } of nodes) {
     for (const [id, { onboot }] of Object.entries(guests)) {
-      text.sample('pve_onboot_status', labelText({ id, node, type: id.split('/')[0] ?? '' }), onboot)
+      text.sample('pve_onboot_status', formatLabels({ id, node, type: id.split('/')[0] ?? '' }), onboot)
     }
   }
   // Both the source and the target node report each replication job. The source's report takes precedence.
-  const jobs = new Map<string, Replication>()
+  const jobs = new Map<string, ReplicationStatus>()
   for (const { node, replication = [] } of nodes) {
     for (const job of replication) if (!jobs.has(job.id) || job.source === node) jobs.set(job.id, job)
   }
@@ -143,13 +144,13 @@ const REPLICATION_METRICS = [
 ] as const
 
 function writeReplication(
-  jobs: readonly Replication[],
+  jobs: readonly ReplicationStatus[],
   guestTypes: ReadonlyMap<number, string>,
   text: MetricText,
 ): void {
   for (const [name, field, help] of REPLICATION_METRICS) {
     text.family(name, 'gauge', help)
-    for (const job of jobs) text.sample(name, labelText({ id: job.id }), job[field])
+    for (const job of jobs) text.sample(name, formatLabels({ id: job.id }), job[field])
   }
   text.family('pve_replication_info', 'gauge', 'Information about the replication job, as labels.')
   for (const { id, guest, source, target, type } of jobs) {
@@ -160,7 +161,7 @@ function writeReplication(
       target: `node/${target}`,
       type,
     }
-    text.sample('pve_replication_info', labelText(labels), 1)
+    text.sample('pve_replication_info', formatLabels(labels), 1)
   }
 }
 
@@ -172,10 +173,10 @@ function writeScrapeMetrics({ views, now }: ScrapeData, text: MetricText): void 
   text.family('pve_scrape_section_age_seconds', 'gauge', 'Time since this type of data was last fetched from the node.')
   for (const view of views) {
     for (const section of SECTIONS) {
-      const read = sectionReadingOf(view, section)
-      if (read === undefined) continue
-      const ageS = Math.max(0, elapsedMs(read.at, now)) / 1000
-      text.sample('pve_scrape_section_age_seconds', labelText({ node: view.node, section }), ageS)
+      const reading = getSectionReading(view, section)
+      if (reading === undefined) continue
+      const ageS = Math.max(0, elapsedMs(reading.at, now)) / 1000
+      text.sample('pve_scrape_section_age_seconds', formatLabels({ node: view.node, section }), ageS)
     }
   }
   text.family(
@@ -185,11 +186,11 @@ function writeScrapeMetrics({ views, now }: ScrapeData, text: MetricText): void 
   )
   for (const { node, errors } of views) {
     for (const [section, { code }] of Object.entries(errors) as [Section, ReadError][]) {
-      text.sample('pve_scrape_section_error', labelText({ node, section, code }), 1)
+      text.sample('pve_scrape_section_error', formatLabels({ node, section, code }), 1)
     }
   }
 }
 
-function sectionReadingOf(view: NodeView, section: Section): TimedReading<unknown> | undefined {
+function getSectionReading(view: NodeView, section: Section): TimedReading<unknown> | undefined {
   return view[section === 'node' ? 'own' : section]
 }

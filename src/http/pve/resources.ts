@@ -1,5 +1,5 @@
 import type { GuestRow, NodeRow, Resources, StorageRow } from '../../core/cluster/types.ts'
-import { labelText, type MetricText } from '../metric-text.ts'
+import { formatLabels, type MetricText } from '../metric-text.ts'
 
 /** The resource rows with their label text, which is computed once because many metric families use it. */
 export type ResourceRows = {
@@ -12,17 +12,17 @@ export type ResourceRows = {
  * Prepares the rows for rendering. `alive` is false if the row's node is offline, because Proxmox then keeps reporting
  * the last known values.
  */
-export function rowsOf({ guests, nodes, storages }: Resources): ResourceRows {
-  const away = new Set(nodes.filter(({ online }) => !online).map(({ node }) => node))
-  const labelled = <T extends { readonly id: string; readonly node: string }>(row: T) => ({
+export function toResourceRows({ guests, nodes, storages }: Resources): ResourceRows {
+  const offlineNodes = new Set(nodes.filter(({ online }) => !online).map(({ node }) => node))
+  const withLabels = <T extends { readonly id: string; readonly node: string }>(row: T) => ({
     ...row,
-    labels: labelText({ id: row.id }),
-    alive: !away.has(row.node),
+    labels: formatLabels({ id: row.id }),
+    alive: !offlineNodes.has(row.node),
   })
   return {
-    guests: guests.map(labelled),
-    nodes: nodes.map((row) => ({ ...row, id: `node/${row.node}`, labels: labelText({ id: `node/${row.node}` }) })),
-    storages: storages.map(labelled),
+    guests: guests.map(withLabels),
+    nodes: nodes.map((row) => ({ ...row, id: `node/${row.node}`, labels: formatLabels({ id: `node/${row.node}` }) })),
+    storages: storages.map(withLabels),
   }
 }
 
@@ -38,10 +38,10 @@ export function writeResources(rows: ResourceRows, text: MetricText): void {
 function writeSizes({ guests, nodes, storages }: ResourceRows, text: MetricText): void {
   text.family('pve_disk_size_bytes', 'gauge', 'Size of a storage, a node’s root disk, or a guest’s disk.')
   // An inactive storage has no size.
-  const sized = storages.filter(({ totalBytes, status }) => totalBytes > 0 || status === 'available')
+  const storagesWithSize = storages.filter(({ totalBytes, status }) => totalBytes > 0 || status === 'available')
   for (const row of guests) text.sample('pve_disk_size_bytes', row.labels, row.diskMaxBytes)
   for (const row of nodes) text.sample('pve_disk_size_bytes', row.labels, row.diskMaxBytes)
-  for (const row of sized) text.sample('pve_disk_size_bytes', row.labels, row.totalBytes)
+  for (const row of storagesWithSize) text.sample('pve_disk_size_bytes', row.labels, row.totalBytes)
   text.family(
     'pve_disk_usage_bytes',
     'gauge',
@@ -49,7 +49,7 @@ function writeSizes({ guests, nodes, storages }: ResourceRows, text: MetricText)
   )
   for (const row of guests) if (row.alive) text.sample('pve_disk_usage_bytes', row.labels, row.diskBytes)
   for (const row of nodes) if (row.online) text.sample('pve_disk_usage_bytes', row.labels, row.diskBytes)
-  for (const row of sized) if (row.alive) text.sample('pve_disk_usage_bytes', row.labels, row.usedBytes)
+  for (const row of storagesWithSize) if (row.alive) text.sample('pve_disk_usage_bytes', row.labels, row.usedBytes)
   text.family('pve_memory_size_bytes', 'gauge', 'Total memory of a node, or the memory limit of a guest.')
   for (const row of guests) text.sample('pve_memory_size_bytes', row.labels, row.memoryMaxBytes)
   for (const row of nodes) text.sample('pve_memory_size_bytes', row.labels, row.memoryMaxBytes)
@@ -112,31 +112,36 @@ function writeStates({ guests, nodes }: ResourceRows, text: MetricText): void {
     'gauge',
     'Set to 1 for the current HA state. All states are 0 for a guest not managed by HA.',
   )
-  for (const { labels, haState } of guests) text.lines(stateLines('pve_ha_state', labels, GUEST_STATES, haState))
-  for (const { labels, haState } of nodes) text.lines(stateLines('pve_ha_state', labels, NODE_STATES, haState))
+  for (const { labels, haState } of guests)
+    text.lines(formatStateLines('pve_ha_state', labels, GUEST_HA_STATES, haState))
+  for (const { labels, haState } of nodes) text.lines(formatStateLines('pve_ha_state', labels, NODE_HA_STATES, haState))
   text.family('pve_lock_state', 'gauge', 'Set to 1 for the guest’s current lock type, and 0 for all other types.')
-  for (const { labels, lock } of guests) text.lines(stateLines('pve_lock_state', labels, GUEST_LOCK_TYPES, lock))
+  for (const { labels, lock } of guests) text.lines(formatStateLines('pve_lock_state', labels, GUEST_LOCK_TYPES, lock))
 }
 
 function writeInfo({ guests, storages }: ResourceRows, text: MetricText): void {
   text.family('pve_guest_info', 'gauge', 'Information about the guest, as labels.')
   for (const { id, name, node, tags, template, type } of guests) {
     const labels = { id, name, node, tags: tags.join(';'), template: template ? '1' : '0', type }
-    text.sample('pve_guest_info', labelText(labels), 1)
+    text.sample('pve_guest_info', formatLabels(labels), 1)
   }
   text.family('pve_storage_info', 'gauge', 'Information about the storage, as labels.')
   for (const { id, node, storage, pluginType, content } of storages) {
     // Proxmox lists the content types in a different order each time, which would create a new series each time.
-    const sorted = content.split(',').sort().join(',')
-    text.sample('pve_storage_info', labelText({ content: sorted, id, node, plugintype: pluginType, storage }), 1)
+    const sortedContent = content.split(',').sort().join(',')
+    text.sample(
+      'pve_storage_info',
+      formatLabels({ content: sortedContent, id, node, plugintype: pluginType, storage }),
+      1,
+    )
   }
 }
 
-const GUEST_STATES = [
+const GUEST_HA_STATES = [
   ...['stopped', 'request_stop', 'request_start', 'request_start_balance', 'started', 'fence', 'recovery'],
   ...['migrate', 'relocate', 'freeze', 'error'],
 ]
-const NODE_STATES = ['online', 'maintenance', 'unknown', 'fence', 'gone']
+const NODE_HA_STATES = ['online', 'maintenance', 'unknown', 'fence', 'gone']
 const GUEST_LOCK_TYPES = [
   ...['backup', 'clone', 'create', 'migrate', 'rollback', 'snapshot', 'snapshot-delete', 'suspended', 'suspending'],
 ]
@@ -146,16 +151,21 @@ const stateLineCache = new Map<string, string>()
 
 /**
  * Returns one line per state, with the value 1 for the current state. The lines are cached across scrapes, because they
- * make up more than half of the output and rarely change. `labels` comes from `labelText`.
+ * make up more than half of the output and rarely change. `labels` comes from `formatLabels`.
  */
-function stateLines(name: string, labels: string, states: readonly string[], is: string | undefined): string {
-  const key = `${name}${labels}${is ?? ''}`
-  const known = stateLineCache.get(key)
-  if (known !== undefined) return known
-  const start = `${name}${labels.slice(0, -1)}`
-  const made = states.map((state) => `${start},state="${state}"} ${state === is ? 1 : 0}\n`).join('')
+function formatStateLines(
+  name: string,
+  labels: string,
+  states: readonly string[],
+  currentState: string | undefined,
+): string {
+  const key = `${name}${labels}${currentState ?? ''}`
+  const cachedLines = stateLineCache.get(key)
+  if (cachedLines !== undefined) return cachedLines
+  const prefix = `${name}${labels.slice(0, -1)}`
+  const lines = states.map((state) => `${prefix},state="${state}"} ${state === currentState ? 1 : 0}\n`).join('')
   // The cache is simply cleared when it is full, which takes thousands of guests being added and removed.
   if (stateLineCache.size >= MAX_CACHE_ENTRIES) stateLineCache.clear()
-  stateLineCache.set(key, made)
-  return made
+  stateLineCache.set(key, lines)
+  return lines
 }

@@ -4,21 +4,21 @@ import { alertingWithProblems, LEGS } from '../../../test/faces/alert-situation.
 import type { FakeAlerting } from '../../../test/faces/fake-alerting.ts'
 import { call, startTestServer, type TestServer } from '../../../test/faces/serving.ts'
 import {
-  alert,
   alertChangeResponse,
   alertingReportSchema as alertingSchema,
-  alertReport,
-  alerts,
+  alertListSchema,
+  alertReportSchema,
+  alertSchema,
   channelTestResponse,
-  deliveries,
-  drill,
+  deliveryListSchema,
+  drillSchema,
+  silenceListSchema,
   silenceResponse,
-  silences,
 } from '../../api/alerts.ts'
-import { apiError } from '../../api/errors.ts'
+import { apiErrorSchema } from '../../api/errors.ts'
 import { withBothNames } from '../../api/former-names.ts'
 import { ROUTES } from '../../api/routes.ts'
-import { health } from '../../api/status.ts'
+import { healthSchema } from '../../api/status.ts'
 
 let served: TestServer
 let alerting: FakeAlerting
@@ -47,13 +47,13 @@ function exactly<Schema extends z.ZodType>(schema: Schema, body: unknown): z.out
 describe('reading about alerts', () => {
   it('alert responses match their schemas on both the port and the socket', async () => {
     const cases = [
-      ['/api/v1/alerts', alerts],
-      ['/api/v1/alerts/11', alertReport],
-      ['/api/v1/alerts/12', alertReport],
+      ['/api/v1/alerts', alertListSchema],
+      ['/api/v1/alerts/11', alertReportSchema],
+      ['/api/v1/alerts/12', alertReportSchema],
       ['/api/v1/alerting', alertingSchema],
-      ['/api/v1/silences', silences],
-      ['/api/v1/deliveries', deliveries],
-      ['/healthz', health],
+      ['/api/v1/silences', silenceListSchema],
+      ['/api/v1/deliveries', deliveryListSchema],
+      ['/healthz', healthSchema],
     ] as const
     for (const [path, schema] of cases) {
       const answer = await get(path)
@@ -66,7 +66,7 @@ describe('reading about alerts', () => {
 
   it('the alert list is filtered, sorted newest first, and paged', async () => {
     const ids = async (query: string) =>
-      alerts.parse(await (await get(`/api/v1/alerts?${query}`)).json()).alerts.map(({ id }) => id)
+      alertListSchema.parse(await (await get(`/api/v1/alerts?${query}`)).json()).alerts.map(({ id }) => id)
     expect(await ids('')).toEqual([12, 11, 9, 8, 7])
     expect(await ids('status=firing')).toEqual([12, 11, 9])
     expect(await ids('limit=2')).toEqual([12, 11])
@@ -77,7 +77,7 @@ describe('reading about alerts', () => {
   })
 
   it('an alert is returned with its full history', async () => {
-    const report = alertReport.parse(await (await get('/api/v1/alerts/11')).json())
+    const report = alertReportSchema.parse(await (await get('/api/v1/alerts/11')).json())
     expect(report).toMatchObject({
       alert: { name: 'HostDown', summary: 'pve2 is down', started: { agoMs: 300_000 } },
       timeline: [{ kind: 'fired' }, { kind: 'note' }, { kind: 'failed' }],
@@ -88,7 +88,7 @@ describe('reading about alerts', () => {
       inhibits: 1,
     })
     expect(report.deliveries[0]?.due).toBeUndefined()
-    expect(alertReport.parse(await (await get('/api/v1/alerts/12')).json())).toMatchObject({
+    expect(alertReportSchema.parse(await (await get('/api/v1/alerts/12')).json())).toMatchObject({
       alert: { muted: { by: 'inhibition', id: 11 } },
       extra: { notification_reason: 'new' },
     })
@@ -98,19 +98,19 @@ describe('reading about alerts', () => {
     'the alert ID %s returns 404',
     async (id) => {
       const answer = await get(`/api/v1/alerts/${id}`)
-      expect([answer.status, apiError.parse(await answer.json()).error.code]).toEqual([404, 'no-such-alert'])
+      expect([answer.status, apiErrorSchema.parse(await answer.json()).error.code]).toEqual([404, 'no-such-alert'])
     },
   )
 
   it('the delivery list can be filtered to dead letters', async () => {
-    const body = deliveries.parse(await (await get('/api/v1/deliveries?state=dead&channel=chat')).json())
+    const body = deliveryListSchema.parse(await (await get('/api/v1/deliveries?state=dead&channel=chat')).json())
     expect(body.deliveries.map(({ id }) => id)).toEqual([22, 19])
     expect((await get('/api/v1/deliveries?state=lost')).status).toBe(400)
   })
 
   it('the health check summarizes alerting, and still works if alerting fails', async () => {
     served.daemon.proved = { well: false, reasons: ['chat takes nothing.'] }
-    expect(health.parse(await (await get('/healthz')).json())).toMatchObject({
+    expect(healthSchema.parse(await (await get('/healthz')).json())).toMatchObject({
       proved: { healthy: false, reasons: ['chat takes nothing.'] },
       alerting: { firing: { critical: 1 }, queued: 17, dead: 2, channels: 3, failing: [{ channel: 'chat' }] },
     })
@@ -119,7 +119,7 @@ describe('reading about alerts', () => {
     }
     const answer = await get('/healthz')
     expect(answer.status).toBe(200)
-    expect(health.parse(await answer.json()).alerting).toBeUndefined()
+    expect(healthSchema.parse(await answer.json()).alerting).toBeUndefined()
   })
 
   it('the alert routes report that alerting is not running', async () => {
@@ -132,17 +132,17 @@ describe('reading about alerts', () => {
       '/api/v1/deliveries',
     ]) {
       const answer = await get(path)
-      expect([answer.status, apiError.parse(await answer.json()).error.code], path).toEqual([503, 'unavailable'])
+      expect([answer.status, apiErrorSchema.parse(await answer.json()).error.code], path).toEqual([503, 'unavailable'])
     }
     expect((await post('/api/v1/alerts/11/ack', { by: 'cli:anna' })).status).toBe(503)
-    expect(health.parse(await (await get('/healthz')).json()).alerting).toBeUndefined()
+    expect(healthSchema.parse(await (await get('/healthz')).json()).alerting).toBeUndefined()
   })
 
   it('an alert without a summary is shown by its name, and hostile labels are returned unchanged', async () => {
     const labels = { alertname: 'X', evil: '\u001b[2J<script>' }
     alerting.incidents = [{ ...(alerting.incidents[0] as never as object), labels, annotations: {} } as never]
-    const body = alerts.parse(await (await get('/api/v1/alerts')).json())
-    expect(alert.parse(body.alerts[0])).toMatchObject({ summary: 'X', labels })
+    const body = alertListSchema.parse(await (await get('/api/v1/alerts')).json())
+    expect(alertSchema.parse(body.alerts[0])).toMatchObject({ summary: 'X', labels })
   })
 })
 
@@ -174,7 +174,7 @@ describe('changing something about alerts', () => {
     ['/api/v1/deliveries/replay', { by, channel: 'chat' }, alertChangeResponse, ['replay', { channel: 'chat' }, by]],
     ['/api/v1/alerting/test', {}, channelTestResponse, ['test', undefined]],
     ['/api/v1/alerting/test', { channel: 'chat' }, channelTestResponse, ['test', 'chat']],
-    ['/api/v1/alerting/drill', { channel: 'phone' }, drill, ['drill', 'phone']],
+    ['/api/v1/alerting/drill', { channel: 'phone' }, drillSchema, ['drill', 'phone']],
   ] as const)('a POST to %s with %j is passed on to alerting', async (path, body, schema, asked) => {
     const answer = await post(path, body)
     expect(answer.status).toBe(200)
@@ -184,7 +184,7 @@ describe('changing something about alerts', () => {
 
   it('the response to a drill lists each leg', async () => {
     const { body } = await post('/api/v1/alerting/drill', {})
-    expect(drill.parse(body)).toMatchObject({ ok: false, legs: LEGS })
+    expect(drillSchema.parse(body)).toMatchObject({ ok: false, legs: LEGS })
     alerting.legs = LEGS.slice(0, 1)
     expect(channelTestResponse.parse((await post('/api/v1/alerting/test', {})).body).ok).toBe(true)
   })
@@ -193,9 +193,9 @@ describe('changing something about alerts', () => {
     for (const path of ['/api/v1/alerting/test', '/api/v1/alerting/drill']) {
       const unknown = await post(path, { channel: 'pager' })
       expect(unknown.status).toBe(409)
-      expect(apiError.parse(unknown.body).error.sentence).toContain('phone, chat, console')
+      expect(apiErrorSchema.parse(unknown.body).error.sentence).toContain('phone, chat, console')
       alerting.known = {}
-      expect(apiError.parse((await post(path, {})).body).error.sentence).toContain(
+      expect(apiErrorSchema.parse((await post(path, {})).body).error.sentence).toContain(
         'No notification channel is configured',
       )
       alerting.known = alertingWithProblems().known
@@ -230,7 +230,7 @@ describe('changing something about alerts', () => {
     ['/api/v1/alerting/drill', { channel: 5 }],
   ])('a POST to %s rejects the body %j', async (path, body) => {
     const answer = await post(path, body)
-    expect([answer.status, apiError.parse(answer.body).error.code]).toEqual([400, 'bad-request'])
+    expect([answer.status, apiErrorSchema.parse(answer.body).error.code]).toEqual([400, 'bad-request'])
     expect(alerting.asked).toEqual([])
   })
 

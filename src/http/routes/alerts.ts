@@ -10,59 +10,61 @@ import {
   silenceRequest,
 } from '../../api/alerts.ts'
 import { ROUTES } from '../../api/routes.ts'
-import { type AlertAnswer, type Alerting, configuredChannels } from '../../ports/alerting.ts'
+import { type Alerting, type AlertingResponse, configuredChannels } from '../../ports/alerting.ts'
 import type { Daemon } from '../../ports/daemon.ts'
-import { bodyOf, errorResponse, parse, routeResponse } from '../answers.ts'
+import { errorResponse, parseJsonBody, routeResponse, validateInput } from '../responses.ts'
 import {
-  alertingOf,
-  alertOf,
-  alertReportOf,
-  deliveryOf,
-  drillChannelResultOf,
-  drillOf,
-  silenceOf,
+  toAlertingReport,
+  toAlertReport,
+  toAlertResponse,
+  toDeliveryResponse,
+  toDrillChannelResult,
+  toDrillResponse,
+  toSilenceResponse,
 } from '../views/alerts.ts'
 
 /** Adds the read-only alert routes. Each of them returns an error if alerting is not running. */
 export function addAlertReadRoutes(app: Hono, daemon: Daemon): void {
-  const get = (path: string, answer: (context: Context, alerting: Alerting) => Response) => {
-    app.get(path, (context) => withAlerting(context, daemon, (alerting) => answer(context, alerting)))
+  const get = (path: string, handler: (context: Context, alerting: Alerting) => Response) => {
+    app.get(path, (context) => withAlerting(context, daemon, (alerting) => handler(context, alerting)))
   }
   get(ROUTES.alerts.path, (context, alerting) => {
-    const query = parse(alertsQuery, context.req.query())
+    const query = validateInput(alertsQuery, context.req.query())
     if (!query.ok) return errorResponse(context, 'bad-request', query.sentence)
     const { status, before, limit } = query.value
     const found = alerting.list({ status, limit, beforeId: before })
-    return routeResponse(context, 'alerts', { alerts: found.map((incident) => alertOf(incident, daemon.now())) })
+    return routeResponse(context, 'alerts', {
+      alerts: found.map((incident) => toAlertResponse(incident, daemon.now())),
+    })
   })
   get(ROUTES.alert.path, (context, alerting) => {
     const detail = findAlert(alerting, context.req.param('id') ?? '')
     return detail === undefined
       ? noSuchAlert(context)
-      : routeResponse(context, 'alert', alertReportOf(detail, daemon.now()))
+      : routeResponse(context, 'alert', toAlertReport(detail, daemon.now()))
   })
-  get(ROUTES.alerting.path, (context, alerting) => context.json(alertingOf(alerting.status(), daemon.now())))
+  get(ROUTES.alerting.path, (context, alerting) => context.json(toAlertingReport(alerting.status(), daemon.now())))
   get(ROUTES.silences.path, (context, alerting) =>
-    context.json({ silences: alerting.silences().map((silence) => silenceOf(silence, daemon.now())) }),
+    context.json({ silences: alerting.silences().map((silence) => toSilenceResponse(silence, daemon.now())) }),
   )
   get(ROUTES.deliveries.path, (context, alerting) => {
-    const query = parse(deliveriesQuery, context.req.query())
+    const query = validateInput(deliveriesQuery, context.req.query())
     if (!query.ok) return errorResponse(context, 'bad-request', query.sentence)
     const { state, channel, alert, before, limit } = query.value
     const states = state === undefined ? undefined : [state]
     const found = alerting.deliveries({ states, channel, incident: alert, limit, beforeId: before })
-    return context.json({ deliveries: found.map((delivery) => deliveryOf(delivery, daemon.now())) })
+    return context.json({ deliveries: found.map((delivery) => toDeliveryResponse(delivery, daemon.now())) })
   })
 }
 
 function withAlerting<Answer extends Response | Promise<Response>>(
   context: Context,
   { alerting }: Daemon,
-  answer: (alerting: Alerting) => Answer,
+  handler: (alerting: Alerting) => Answer,
 ): Answer | Response {
   return alerting === undefined
     ? errorResponse(context, 'unavailable', 'Alerting is not running on this watchdog instance.')
-    : answer(alerting)
+    : handler(alerting)
 }
 
 /** Parses a row ID, or returns undefined if the text is not one. */
@@ -83,12 +85,12 @@ type AlertChangeHandler<Body> = (alerting: Alerting, body: Body, context: Contex
 
 /** Adds the socket routes that change alerts, silences and deliveries. */
 export function addAlertWriteRoutes(app: Hono, daemon: Daemon): void {
-  const post = <Body>(path: string, schema: z.ZodType<Body>, change: AlertChangeHandler<Body>) => {
+  const post = <Body>(path: string, schema: z.ZodType<Body>, handler: AlertChangeHandler<Body>) => {
     app.post(path, (context) =>
       withAlerting(context, daemon, async (alerting) => {
-        const body = await bodyOf(context, schema)
+        const body = await parseJsonBody(context, schema)
         if (!body.ok) return errorResponse(context, 'bad-request', body.sentence)
-        return change(alerting, body.value, context)
+        return handler(alerting, body.value, context)
       }),
     )
   }
@@ -108,21 +110,21 @@ export function addAlertWriteRoutes(app: Hono, daemon: Daemon): void {
     return changeResponse(context, alerting.replay({ ids, channel }, by))
   })
   post(ROUTES.testChannels.path, channelTestRequest, async (alerting, { channel }, context) => {
-    const why = missingChannelError(alerting, channel)
-    if (why !== undefined) return errorResponse(context, 'refused', why)
+    const errorMessage = missingChannelError(alerting, channel)
+    if (errorMessage !== undefined) return errorResponse(context, 'refused', errorMessage)
     const legs = await alerting.test(channel)
-    return context.json({ ok: legs.every(({ ok }) => ok), legs: legs.map(drillChannelResultOf) })
+    return context.json({ ok: legs.every(({ ok }) => ok), legs: legs.map(toDrillChannelResult) })
   })
   post(ROUTES.drill.path, channelTestRequest, async (alerting, { channel }, context) => {
-    const why = missingChannelError(alerting, channel)
-    if (why !== undefined) return errorResponse(context, 'refused', why)
-    return context.json(drillOf(await alerting.drill(channel), daemon.now()))
+    const errorMessage = missingChannelError(alerting, channel)
+    if (errorMessage !== undefined) return errorResponse(context, 'refused', errorMessage)
+    return context.json(toDrillResponse(await alerting.drill(channel), daemon.now()))
   })
 }
 
 /** Sends the result of a change. All of these routes use the same status for a refusal. */
-function changeResponse(context: Context, answer: AlertAnswer): Response {
-  return context.json(answer, answer.ok ? 200 : ROUTES.acknowledge.noWith)
+function changeResponse(context: Context, result: AlertingResponse): Response {
+  return context.json(result, result.ok ? 200 : ROUTES.acknowledge.refusalStatus)
 }
 
 /**
@@ -132,6 +134,6 @@ function changeResponse(context: Context, answer: AlertAnswer): Response {
 function missingChannelError(alerting: Alerting, channel: string | undefined): string | undefined {
   const channels = configuredChannels(alerting.status())
   if (channels.length === 0) return 'No notification channel is configured.'
-  if (channel === undefined || channels.some((each) => each.channel === channel)) return undefined
-  return `No channel called ${channel} is configured. Configured channels: ${channels.map((each) => each.channel).join(', ')}.`
+  if (channel === undefined || channels.some((configured) => configured.channel === channel)) return undefined
+  return `No channel called ${channel} is configured. Configured channels: ${channels.map((configured) => configured.channel).join(', ')}.`
 }

@@ -3,7 +3,11 @@ import { NOON } from '../../../test/faces/clock.ts'
 import { cutOffViews, healthyViews, nodeDownViews } from '../../../test/faces/cluster-situation.ts'
 import { FakeCluster } from '../../../test/faces/fake-cluster.ts'
 import { startTestServer, type TestServer, until } from '../../../test/faces/serving.ts'
-import { clusters as clustersSchema, guests as guestsSchema, history as historySchema } from '../../api/cluster.ts'
+import {
+  clusterListSchema as clustersSchema,
+  guestListSchema as guestsSchema,
+  historySchema,
+} from '../../api/cluster.ts'
 import type { HistoryPoint } from '../../ports/cluster.ts'
 
 let served: TestServer

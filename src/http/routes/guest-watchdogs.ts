@@ -3,7 +3,7 @@ import type { z } from 'zod'
 import { ROUTES } from '../../api/routes.ts'
 import type { Daemon } from '../../ports/daemon.ts'
 import type { GuestWatchdogResult, GuestWatchdogs } from '../../ports/guest-watchdog.ts'
-import { bodyOf, errorResponse, parse } from '../answers.ts'
+import { errorResponse, parseJsonBody, validateInput } from '../responses.ts'
 
 type RouteWithInput<T> = { readonly method: string; readonly path: string } & (
   | { readonly query: z.ZodType<T> }
@@ -13,13 +13,14 @@ type HandlerResult = GuestWatchdogResult<object> | Promise<GuestWatchdogResult<o
 
 /** Adds the socket routes for the watchdogs of VMs. */
 export function addGuestWatchdogRoutes(app: Hono, daemon: Daemon): void {
-  const add = <T>(route: RouteWithInput<T>, answer: (watchdogs: GuestWatchdogs, asked: T) => HandlerResult) =>
+  const add = <T>(route: RouteWithInput<T>, handler: (watchdogs: GuestWatchdogs, input: T) => HandlerResult) =>
     app.on(route.method, route.path, async (context) => {
-      const asked = 'body' in route ? await bodyOf(context, route.body) : parse(route.query, context.req.query())
-      if (!asked.ok) return errorResponse(context, 'bad-request', asked.sentence)
+      const input =
+        'body' in route ? await parseJsonBody(context, route.body) : validateInput(route.query, context.req.query())
+      if (!input.ok) return errorResponse(context, 'bad-request', input.sentence)
       const watchdogs = daemon.guestWatchdogs?.()
       if (watchdogs === undefined) return errorResponse(context, 'no-such-cluster', 'No Proxmox cluster is configured.')
-      const outcome = await answer(watchdogs, asked.value)
+      const outcome = await handler(watchdogs, input.value)
       return outcome.ok ? context.json(outcome.value) : errorResponse(context, outcome.code, outcome.sentence)
     })
   add(ROUTES.guestWatchdog, (watchdogs, name) => watchdogs.status(name))

@@ -7,11 +7,16 @@ import {
   nodeWatchdogQuery,
 } from '../../api/audit.ts'
 import { ROUTES } from '../../api/routes.ts'
-import type { At } from '../../core/time.ts'
+import type { Instant } from '../../core/time.ts'
 import type { Daemon } from '../../ports/daemon.ts'
-import type { NodeName, NodeWatchdogProgress, NodeWatchdogStatus, NodeWatchdogs } from '../../ports/node-watchdog.ts'
-import { bodyOf, errorResponse, parse, routeResponse } from '../answers.ts'
-import { mapDefined, toFutureTime, toPastTime } from '../views/moments.ts'
+import type {
+  NodeSelector,
+  NodeWatchdogProgress,
+  NodeWatchdogStatus,
+  NodeWatchdogs,
+} from '../../ports/node-watchdog.ts'
+import { errorResponse, parseJsonBody, routeResponse, validateInput } from '../responses.ts'
+import { mapDefined, toFutureTime, toPastTime } from '../views/timestamps.ts'
 
 /** Adds the socket routes for the audit and for node watchdogs. */
 export function addNodeWatchdogRoutes(app: Hono, daemon: Daemon): void {
@@ -25,63 +30,63 @@ export function addNodeWatchdogRoutes(app: Hono, daemon: Daemon): void {
       const status = await watchdogs.status(name)
       return status === undefined
         ? noSuchNode(context, name)
-        : routeResponse(context, 'nodeWatchdog', nodeWatchdogStatusOf(status, daemon.now()))
+        : routeResponse(context, 'nodeWatchdog', toStatusResponse(status, daemon.now()))
     }),
   )
   app.get(ROUTES.nodeWatchdogWork.path, (context) =>
     withNode(context, daemon, async (watchdogs, name) => {
-      const work = watchdogs.work(name)
-      return work === undefined
+      const progress = watchdogs.work(name)
+      return progress === undefined
         ? noSuchNode(context, name)
-        : routeResponse(context, 'nodeWatchdogWork', nodeWatchdogProgressOf(work, daemon.now()))
+        : routeResponse(context, 'nodeWatchdogWork', toProgressResponse(progress, daemon.now()))
     }),
   )
   app.post(ROUTES.disarmNodeWatchdog.path, async (context) => {
     const watchdogs = daemon.nodeWatchdogs?.()
     if (watchdogs === undefined) return noClusterResponse(context)
-    const body = await bodyOf(context, disarmRequest)
+    const body = await parseJsonBody(context, disarmRequest)
     if (!body.ok) return errorResponse(context, 'bad-request', body.sentence)
-    const answer = await watchdogs.disarm({
+    const result = await watchdogs.disarm({
       node: context.req.param('node'),
       ...body.value,
     })
-    return context.json(answer, answer.ok ? 200 : ROUTES.disarmNodeWatchdog.noWith)
+    return context.json(result, result.ok ? 200 : ROUTES.disarmNodeWatchdog.refusalStatus)
   })
   app.post(ROUTES.armNodeWatchdog.path, async (context) => {
     const watchdogs = daemon.nodeWatchdogs?.()
     if (watchdogs === undefined) return noClusterResponse(context)
-    const body = await bodyOf(context, armRequest)
+    const body = await parseJsonBody(context, armRequest)
     if (!body.ok) return errorResponse(context, 'bad-request', body.sentence)
     const { by, cluster } = body.value
     const node = context.req.param('node')
-    const answer = await watchdogs.arm({ node, by, cluster })
-    return context.json(answer, answer.ok ? 200 : ROUTES.armNodeWatchdog.noWith)
+    const result = await watchdogs.arm({ node, by, cluster })
+    return context.json(result, result.ok ? 200 : ROUTES.armNodeWatchdog.refusalStatus)
   })
 }
 
 async function withNode(
   context: Context,
   daemon: Daemon,
-  answer: (watchdogs: NodeWatchdogs, name: NodeName) => Promise<Response>,
+  handler: (watchdogs: NodeWatchdogs, name: NodeSelector) => Promise<Response>,
 ): Promise<Response> {
   const watchdogs = daemon.nodeWatchdogs?.()
   if (watchdogs === undefined) return noClusterResponse(context)
-  const query = parse(nodeWatchdogQuery, context.req.query())
+  const query = validateInput(nodeWatchdogQuery, context.req.query())
   if (!query.ok) return errorResponse(context, 'bad-request', query.sentence)
   const { cluster } = query.value
   const node = context.req.param('node') ?? ''
-  return answer(watchdogs, { node, cluster })
+  return handler(watchdogs, { node, cluster })
 }
 
 function noClusterResponse(context: Context): Response {
   return errorResponse(context, 'no-such-cluster', 'No Proxmox cluster is configured, so there are no nodes to disarm.')
 }
 
-function noSuchNode(context: Context, { node }: NodeName): Response {
+function noSuchNode(context: Context, { node }: NodeSelector): Response {
   return errorResponse(context, 'no-such-node', `The Proxmox node name ${node} is unknown or ambiguous.`)
 }
 
-function nodeWatchdogProgressOf({ row, working, steps }: NodeWatchdogProgress, now: At): NodeWatchdogProgressResponse {
+function toProgressResponse({ row, working, steps }: NodeWatchdogProgress, now: Instant): NodeWatchdogProgressResponse {
   return {
     working,
     steps: steps.map(({ id, at, sentence }) => ({ id, at: toPastTime(at, now), sentence })),
@@ -98,36 +103,36 @@ function nodeWatchdogProgressOf({ row, working, steps }: NodeWatchdogProgress, n
   }
 }
 
-function nodeWatchdogStatusOf(status: NodeWatchdogStatus, now: At): NodeWatchdogStatusResponse {
+function toStatusResponse(status: NodeWatchdogStatus, now: Instant): NodeWatchdogStatusResponse {
   const { cluster, armed, facts, findings } = status
   const { node, online, lrm, journal, inside } = facts
   return {
-    ...nodeWatchdogProgressOf(status, now),
+    ...toProgressResponse(status, now),
     cluster,
     node,
     armed,
     online,
     lrm: mapDefined(lrm, ({ state, watchdog }) => ({ state, watchdog })),
-    journal: mapDefined(journal, (read) => ({
-      mux: read.mux,
-      driver: read.driver,
-      lrm: read.lrm,
-      crm: read.crm,
-      clients: [...read.clients],
+    journal: mapDefined(journal, (journalFacts) => ({
+      mux: journalFacts.mux,
+      driver: journalFacts.driver,
+      lrm: journalFacts.lrm,
+      crm: journalFacts.crm,
+      clients: [...journalFacts.clients],
     })),
-    inside: mapDefined(inside, (seen) => ({
-      root: seen.root,
-      marker: seen.marker,
-      deviceNode: seen.deviceNode,
-      holders: [...seen.holders],
-      devices: [...seen.devices],
-      modules: seen.modules.map(({ name }) => name),
+    inside: mapDefined(inside, (inspection) => ({
+      root: inspection.root,
+      marker: inspection.marker,
+      deviceNode: inspection.deviceNode,
+      holders: [...inspection.holders],
+      devices: [...inspection.devices],
+      modules: inspection.modules.map(({ name }) => name),
       units: Object.fromEntries(
-        Object.entries(seen.units).map(([name, { enabled, active }]) => [name, { enabled, active }]),
+        Object.entries(inspection.units).map(([name, { enabled, active }]) => [name, { enabled, active }]),
       ),
-      configuredModule: seen.configuredModule,
+      configuredModule: inspection.configuredModule,
     })),
-    trouble: [facts.journalTrouble, facts.insideTrouble].filter((each) => each !== undefined),
+    trouble: [facts.journalError, facts.inspectionError].filter((error) => error !== undefined),
     findings: [...findings],
   }
 }

@@ -1,48 +1,49 @@
 import type { Context, Hono } from 'hono'
-import { patchReport, restorePointRequest } from '../../api/patching.ts'
+import { patchReportSchema, restorePointRequest } from '../../api/patching.ts'
 import { ROUTES } from '../../api/routes.ts'
 import type { Daemon } from '../../ports/daemon.ts'
 import type { Patching } from '../../ports/patching.ts'
-import { bodyOf, errorResponse } from '../answers.ts'
-import { patchRunOf } from '../views/patching.ts'
+import { errorResponse, parseJsonBody } from '../responses.ts'
+import { toPatchRunResponse } from '../views/patching.ts'
 
 export function addPatchingReadRoutes(app: Hono, daemon: Daemon): void {
   app.get(ROUTES.patching.path, (context) =>
-    context.json({ runs: (daemon.patchRuns?.() ?? []).map((run) => patchRunOf(run, daemon.now())) }),
+    context.json({ runs: (daemon.patchRuns?.() ?? []).map((run) => toPatchRunResponse(run, daemon.now())) }),
   )
 }
 
 /** Adds the routes that Ansible's inventory script and plugins call. */
 export function addPatchingControlRoutes(app: Hono, daemon: Daemon): void {
-  const serve = (answer: (context: Context, patching: Patching) => Promise<Response>) => async (context: Context) => {
-    const patching = await daemon.patching?.()
-    return patching === undefined
-      ? errorResponse(context, 'unavailable', 'Guest patching is not available on this watchdog instance.')
-      : answer(context, patching)
-  }
+  const withPatching =
+    (answer: (context: Context, patching: Patching) => Promise<Response>) => async (context: Context) => {
+      const patching = await daemon.patching?.()
+      return patching === undefined
+        ? errorResponse(context, 'unavailable', 'Guest patching is not available on this watchdog instance.')
+        : answer(context, patching)
+    }
   app.get(
     ROUTES.inventory.path,
-    serve(async (context, patching) => {
+    withPatching(async (context, patching) => {
       const found = await patching.inventory()
       return found.ok ? context.json({ hosts: found.hosts }) : errorResponse(context, 'unavailable', found.sentence)
     }),
   )
   app.post(
     ROUTES.reportPatching.path,
-    serve(async (context, patching) => {
-      const body = await bodyOf(context, patchReport)
+    withPatching(async (context, patching) => {
+      const body = await parseJsonBody(context, patchReportSchema)
       if (!body.ok) return errorResponse(context, 'bad-request', body.sentence)
       const answer = patching.report(body.value)
-      return context.json(answer, answer.ok ? 200 : ROUTES.reportPatching.noWith)
+      return context.json(answer, answer.ok ? 200 : ROUTES.reportPatching.refusalStatus)
     }),
   )
   app.post(
     ROUTES.restorePoint.path,
-    serve(async (context, patching) => {
-      const body = await bodyOf(context, restorePointRequest)
+    withPatching(async (context, patching) => {
+      const body = await parseJsonBody(context, restorePointRequest)
       if (!body.ok) return errorResponse(context, 'bad-request', body.sentence)
       const answer = await patching.act(body.value)
-      return context.json(answer, answer.ok ? 200 : ROUTES.restorePoint.noWith)
+      return context.json(answer, answer.ok ? 200 : ROUTES.restorePoint.refusalStatus)
     }),
   )
 }

@@ -2,11 +2,11 @@ import type { Context, Hono } from 'hono'
 import { ROUTES } from '../../api/routes.ts'
 import { whatIfQuery } from '../../api/what-if.ts'
 import type { Daemon } from '../../ports/daemon.ts'
-import { errorResponse, parse } from '../answers.ts'
+import { errorResponse, validateInput } from '../responses.ts'
 
 export function addWhatIfRoutes(app: Hono, daemon: Daemon): void {
   const respond = async (context: Context, host: string | undefined) => {
-    const query = parse(whatIfQuery, context.req.query())
+    const query = validateInput(whatIfQuery, context.req.query())
     if (!query.ok) return errorResponse(context, 'bad-request', query.sentence)
     const hosts = await daemon.whatIf?.({ host, fresh: query.value.fresh === 'true' })
     if (hosts === undefined)

@@ -10,7 +10,7 @@ import type {
   Silence as SilenceView,
 } from '../../api/alerts.ts'
 import type { Delivery, Incident, Silence } from '../../core/alert-catalog/types.ts'
-import type { At } from '../../core/time.ts'
+import type { Instant } from '../../core/time.ts'
 import {
   type AlertingStatus,
   type ChannelStatus,
@@ -22,9 +22,9 @@ import {
   type OutgoingHeartbeatStatus,
   type ServerStatus,
 } from '../../ports/alerting.ts'
-import { futureTimeFromWallMs, mapDefined, pastTimeFromWallMs, toIsoTimestamp } from './moments.ts'
+import { futureTimeFromWallMs, mapDefined, pastTimeFromWallMs, toIsoTimestamp } from './timestamps.ts'
 
-export function alertOf(incident: Incident, now: At): Alert {
+export function toAlertResponse(incident: Incident, now: Instant): Alert {
   const { id, status, severity, source, fingerprint, labels, annotations, link, remindAtMs } = incident
   const { acknowledged, muted } = incident
   const name = labels.alertname ?? ''
@@ -53,17 +53,17 @@ export function alertOf(incident: Incident, now: At): Alert {
   }
 }
 
-export function alertReportOf({ incident, timeline, deliveries, folded }: IncidentDetail, now: At): AlertReport {
+export function toAlertReport({ incident, timeline, deliveries, folded }: IncidentDetail, now: Instant): AlertReport {
   return {
-    alert: alertOf(incident, now),
+    alert: toAlertResponse(incident, now),
     timeline: timeline.map(({ atMs, kind, sentence }) => ({ at: toIsoTimestamp(atMs), kind, sentence })),
-    deliveries: deliveries.map((delivery) => deliveryOf(delivery, now)),
+    deliveries: deliveries.map((delivery) => toDeliveryResponse(delivery, now)),
     inhibits: folded,
     extra: mapDefined(incident.extra, (extra) => ({ ...extra })),
   }
 }
 
-export function silenceOf({ id, matchers, startsMs, endsMs, by, comment }: Silence, now: At): SilenceView {
+export function toSilenceResponse({ id, matchers, startsMs, endsMs, by, comment }: Silence, now: Instant): SilenceView {
   const started = pastTimeFromWallMs(startsMs, now)
   return { id, matchers: [...matchers], started, ends: futureTimeFromWallMs(endsMs, now), by, comment }
 }
@@ -72,9 +72,9 @@ export function silenceOf({ id, matchers, startsMs, endsMs, by, comment }: Silen
  * Converts a delivery for the API. It omits `frozen` and `progress`, which are internal to the notifier and may be
  * large.
  */
-export function deliveryOf(delivery: Delivery, now: At): DeliveryView {
+export function toDeliveryResponse(delivery: Delivery, now: Instant): DeliveryView {
   const { id, channel, receiver, step, severity, state, attempts, plain, digest, lastError } = delivery
-  const waits = state === 'queued' || state === 'sending'
+  const isPending = state === 'queued' || state === 'sending'
   return {
     id,
     channel,
@@ -83,8 +83,8 @@ export function deliveryOf(delivery: Delivery, now: At): DeliveryView {
     severity,
     state,
     created: pastTimeFromWallMs(delivery.createdMs, now),
-    due: waits ? futureTimeFromWallMs(delivery.dueMs, now) : undefined,
-    expires: waits ? futureTimeFromWallMs(delivery.expiresMs, now) : undefined,
+    due: isPending ? futureTimeFromWallMs(delivery.dueMs, now) : undefined,
+    expires: isPending ? futureTimeFromWallMs(delivery.expiresMs, now) : undefined,
     attempts,
     plain,
     digest,
@@ -93,29 +93,30 @@ export function deliveryOf(delivery: Delivery, now: At): DeliveryView {
   }
 }
 
-export function alertingOf(status: AlertingStatus, now: At): AlertingReport {
+export function toAlertingReport(status: AlertingStatus, now: Instant): AlertingReport {
   return {
     firing: { ...status.firing },
     inbox: status.inbox,
-    channels: status.channels.map((channel) => channelOf(channel, now)),
-    drill: mapDefined(status.drill, (drill) => drillOf(drill, now)),
-    drillWorked: mapDefined(lastGoodDrillMs(status), (ms) => pastTimeFromWallMs(ms, now)),
+    channels: status.channels.map((channel) => toChannelResponse(channel, now)),
+    drill: mapDefined(status.drill, (drill) => toDrillResponse(drill, now)),
+    drillWorked: mapDefined(lastSuccessfulDrillMs(status), (ms) => pastTimeFromWallMs(ms, now)),
     drillDue: mapDefined(status.drillDueMs, (ms) => futureTimeFromWallMs(ms, now)),
-    heartbeatsOut: status.heartbeatsOut.map((heartbeat) => outgoingHeartbeatOf(heartbeat, now)),
-    heartbeatsIn: status.heartbeatsIn.map((heartbeat) => incomingHeartbeatOf(heartbeat, now)),
+    heartbeatsOut: status.heartbeatsOut.map((heartbeat) => toOutgoingHeartbeat(heartbeat, now)),
+    heartbeatsIn: status.heartbeatsIn.map((heartbeat) => toIncomingHeartbeat(heartbeat, now)),
     hooks: Object.fromEntries(Object.entries(status.hooks).map(([hook, results]) => [hook, { ...results }])),
   }
 }
 
-export function alertingSummaryOf(status: AlertingStatus, now: At): AlertingSummary {
-  const away = status.channels.flatMap(({ channel, failingSinceMs, servers = [] }) =>
-    servers.flatMap(({ name, awaySinceMs }) =>
-      awaySinceMs === undefined || failingSinceMs !== undefined
+export function toAlertingSummary(status: AlertingStatus, now: Instant): AlertingSummary {
+  const unreachableServers = status.channels.flatMap(({ channel, failingSinceMs, servers = [] }) =>
+    servers.flatMap(({ name, unreachableSinceMs }) =>
+      unreachableSinceMs === undefined || failingSinceMs !== undefined
         ? []
-        : [{ channel, server: name, since: pastTimeFromWallMs(awaySinceMs, now) }],
+        : [{ channel, server: name, since: pastTimeFromWallMs(unreachableSinceMs, now) }],
     ),
   )
-  const sum = (of: (channel: ChannelStatus) => number) => status.channels.reduce((total, each) => total + of(each), 0)
+  const sum = (getCount: (channel: ChannelStatus) => number) =>
+    status.channels.reduce((total, channel) => total + getCount(channel), 0)
   return {
     firing: { ...status.firing },
     inbox: status.inbox,
@@ -125,21 +126,21 @@ export function alertingSummaryOf(status: AlertingStatus, now: At): AlertingSumm
     failing: status.channels.flatMap(({ channel, failingSinceMs }) =>
       failingSinceMs === undefined ? [] : [{ channel, since: pastTimeFromWallMs(failingSinceMs, now) }],
     ),
-    away: away.length === 0 ? undefined : away,
+    away: unreachableServers.length === 0 ? undefined : unreachableServers,
     drill: mapDefined(status.drill, ({ startedMs, ok }) => ({ started: pastTimeFromWallMs(startedMs, now), ok })),
   }
 }
 
 /** Returns the start time of the last successful drill, which may be the most recent drill or an earlier one. */
-export function lastGoodDrillMs({ drill, drillOkMs }: AlertingStatus): number | undefined {
+export function lastSuccessfulDrillMs({ drill, lastSuccessfulDrillMs: drillOkMs }: AlertingStatus): number | undefined {
   return drill?.ok === true ? drill.startedMs : drillOkMs
 }
 
-export function drillOf({ startedMs, ok, legs }: DrillReport, now: At): Drill {
-  return { started: pastTimeFromWallMs(startedMs, now), ok, legs: legs.map(drillChannelResultOf) }
+export function toDrillResponse({ startedMs, ok, legs }: DrillReport, now: Instant): Drill {
+  return { started: pastTimeFromWallMs(startedMs, now), ok, legs: legs.map(toDrillChannelResult) }
 }
 
-export function drillChannelResultOf({
+export function toDrillChannelResult({
   channel,
   ok,
   proof,
@@ -149,7 +150,7 @@ export function drillChannelResultOf({
   return { channel, ok, proof, latencyMs, sentence }
 }
 
-function channelOf(channel: ChannelStatus, now: At): NotificationChannel {
+function toChannelResponse(channel: ChannelStatus, now: Instant): NotificationChannel {
   const { failingSinceMs, lastError } = channel
   const error = mapDefined(lastError, ({ code, sentence }) => ({ code, sentence }))
   return {
@@ -163,22 +164,28 @@ function channelOf(channel: ChannelStatus, now: At): NotificationChannel {
     lastDelivered: mapDefined(channel.lastDeliveredMs, (ms) => pastTimeFromWallMs(ms, now)),
     delivered: channel.delivered,
     failures: { ...channel.failures },
-    servers: mapDefined(channel.servers, (servers) => servers.map((server) => serverOf(server, now))),
+    servers: mapDefined(channel.servers, (servers) => servers.map((server) => toServerResponse(server, now))),
   }
 }
 
-function serverOf({ name, awaySinceMs, trouble }: ServerStatus, now: At) {
+function toServerResponse({ name, unreachableSinceMs, trouble }: ServerStatus, now: Instant) {
   return {
     name,
-    away: mapDefined(awaySinceMs, (ms) => ({ since: pastTimeFromWallMs(ms, now), error: trouble && { ...trouble } })),
+    away: mapDefined(unreachableSinceMs, (ms) => ({
+      since: pastTimeFromWallMs(ms, now),
+      error: trouble && { ...trouble },
+    })),
   }
 }
 
-function outgoingHeartbeatOf({ name, type, lastSentMs, lastOk, sentence }: OutgoingHeartbeatStatus, now: At) {
+function toOutgoingHeartbeat({ name, type, lastSentMs, lastOk, sentence }: OutgoingHeartbeatStatus, now: Instant) {
   return { name, type, last: mapDefined(lastSentMs, (ms) => pastTimeFromWallMs(ms, now)), ok: lastOk, sentence }
 }
 
-function incomingHeartbeatOf({ name, state, sentence, lastMs, periodMs, dueMs }: IncomingHeartbeatStatus, now: At) {
+function toIncomingHeartbeat(
+  { name, state, sentence, lastMs, periodMs, dueMs }: IncomingHeartbeatStatus,
+  now: Instant,
+) {
   const last = mapDefined(lastMs, (ms) => pastTimeFromWallMs(ms, now))
   return { name, state, sentence, last, periodMs, due: mapDefined(dueMs, (ms) => futureTimeFromWallMs(ms, now)) }
 }

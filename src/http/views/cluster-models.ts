@@ -1,10 +1,10 @@
 import { CHECKS } from '../../core/checks/catalog.ts'
-import { type ClusterInputs, clusterContext } from '../../core/checks/frame/context.ts'
-import { type CheckedSource, runChecks } from '../../core/checks/frame/judge.ts'
+import { type ClusterInputs, createClusterContext } from '../../core/checks/frame/context.ts'
+import { runChecks, type SourceCheckResults } from '../../core/checks/frame/evaluate.ts'
 import { buildClusterModel } from '../../core/cluster/model.ts'
 import type { ClusterModel } from '../../core/cluster/model-types.ts'
-import { memoized } from '../../core/state/derived.ts'
-import { type At, elapsedMs } from '../../core/time.ts'
+import { memoizeByIdentity } from '../../core/state/memoize.ts'
+import { elapsedMs, type Instant } from '../../core/time.ts'
 import type { ClusterWatch } from '../../ports/cluster.ts'
 import type { Daemon } from '../../ports/daemon.ts'
 
@@ -14,7 +14,7 @@ export type WatchedClusterModel = { readonly watch: ClusterWatch; readonly model
  * A computed cluster model is cached for this long, so that simultaneous page refreshes and scrapes can share it.
  * Reported ages may lag by up to this interval.
  */
-const CACHE_MS = 1_000
+const CACHE_TTL_MS = 1_000
 
 const modelCache = new WeakMap<object, ClusterModel>()
 const checkInputs = new WeakMap<ClusterModel, ClusterInputs | undefined>()
@@ -22,30 +22,30 @@ const checkInputs = new WeakMap<ClusterModel, ClusterInputs | undefined>()
 /** Returns the current model of every Proxmox cluster. It uses the last poll and sends no requests. */
 export function currentClusters(daemon: Daemon): readonly WatchedClusterModel[] {
   const now = daemon.now()
-  return (daemon.clusters?.() ?? []).map((watch) => ({ watch, model: modelOf(watch, now, daemon) }))
+  return (daemon.clusters?.() ?? []).map((watch) => ({ watch, model: getCachedModel(watch, now, daemon) }))
 }
 
 /** Runs the checks on a cluster model, with the same inputs that are used to raise alerts. */
-export const checkedClusterOf = memoized(
-  (model: ClusterModel): CheckedSource =>
-    runChecks('cluster', CHECKS.cluster, clusterContext(model, checkInputs.get(model))),
+export const runClusterChecks = memoizeByIdentity(
+  (model: ClusterModel): SourceCheckResults =>
+    runChecks('cluster', CHECKS.cluster, createClusterContext(model, checkInputs.get(model))),
 )
 
 /** Finds a cluster by its configured name, or by the name that Proxmox reports. */
-export function clusterNamed(daemon: Daemon, name: string): WatchedClusterModel | undefined {
-  const all = currentClusters(daemon)
-  return all.find(({ model }) => model.cluster === name) ?? all.find(({ model }) => model.ownName === name)
+export function findClusterByName(daemon: Daemon, name: string): WatchedClusterModel | undefined {
+  const clusters = currentClusters(daemon)
+  return clusters.find(({ model }) => model.cluster === name) ?? clusters.find(({ model }) => model.ownName === name)
 }
 
-function modelOf(watch: ClusterWatch, now: At, daemon: Daemon): ClusterModel {
+function getCachedModel(watch: ClusterWatch, now: Instant, daemon: Daemon): ClusterModel {
   const views = watch.views()
-  const known = modelCache.get(views)
-  if (known !== undefined) {
-    const passedMs = elapsedMs(known.at, now)
-    if (passedMs >= 0 && passedMs <= CACHE_MS) return known
+  const cachedModel = modelCache.get(views)
+  if (cachedModel !== undefined) {
+    const ageMs = elapsedMs(cachedModel.at, now)
+    if (ageMs >= 0 && ageMs <= CACHE_TTL_MS) return cachedModel
   }
   const model = buildClusterModel(views, now, watch.pollMs)
   modelCache.set(views, model)
-  checkInputs.set(model, daemon.checkData?.()?.inputsOf(watch.cluster))
+  checkInputs.set(model, daemon.checkData?.()?.getCheckInputs(watch.cluster))
   return model
 }

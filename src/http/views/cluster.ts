@@ -4,41 +4,41 @@ import type {
   ClusterReadFailure,
   Guest,
   GuestCountSummary,
-  Guests,
+  GuestsResponse,
   Quorum,
 } from '../../api/cluster.ts'
 import type { SiteProblem } from '../../api/values.ts'
-import { declaredBy } from '../../core/checks/catalog.ts'
-import { standingFindings } from '../../core/checks/frame/judge.ts'
-import { storageSubjectOf } from '../../core/checks/storage/storages.ts'
+import { collectDeclarations } from '../../core/checks/catalog.ts'
+import { listActiveFindings } from '../../core/checks/frame/evaluate.ts'
+import { toStorageSubject } from '../../core/checks/storage/storages.ts'
 import { viewsAgree } from '../../core/cluster/agreement.ts'
-import { guestTitle, shouldRun } from '../../core/cluster/guest-duty.ts'
-import { clusterWideMargin } from '../../core/cluster/margin.ts'
+import { formatGuestName, shouldRun } from '../../core/cluster/guest-state.ts'
 import type { ClusterModel, GuestModel, NodeModel } from '../../core/cluster/model-types.ts'
+import { clusterWideMargin } from '../../core/cluster/quorum-margin.ts'
 import type { ReadError, Section } from '../../core/cluster/types.ts'
-import { list } from '../../core/phrase.ts'
+import { formatList } from '../../core/format.ts'
 import { elapsedMs } from '../../core/time.ts'
-import { checkedClusterOf } from './cluster-models.ts'
-import { mapDefined, pastTimeFromWallMs } from './moments.ts'
+import { runClusterChecks } from './cluster-models.ts'
+import { mapDefined, pastTimeFromWallMs } from './timestamps.ts'
 
 /** Converts a cluster model for the API. Data that could not be read is omitted, and listed in `notRead`. */
-export function clusterOf(model: ClusterModel): Cluster {
-  const { agreement, at } = model
-  const full = subjectsFailing(model, 'PveStorageFull')
+export function toClusterView(model: ClusterModel): Cluster {
+  const { viewComparison, at } = model
+  const fullStorages = findFailingSubjects(model, 'PveStorageFull')
   return {
     name: model.cluster,
     ownName: model.ownName,
     trusted: model.trusted,
-    believed: agreement.believed,
-    viewsAgree: viewsAgree(agreement) ?? null,
-    differences: differencesOf(model),
-    quorum: quorumOf(model),
-    nodes: model.nodes.map((node) => nodeOf(node, model)),
-    ha: haOf(model),
-    guests: guestCountSummaryOf(model),
-    storages: model.storages.map((each) => {
-      const { active, ageMs: _, ...storage } = each
-      return { ...storage, active: active ?? null, full: full.has(storageSubjectOf(each)) }
+    believed: viewComparison.believed,
+    viewsAgree: viewsAgree(viewComparison) ?? null,
+    differences: listDifferences(model),
+    quorum: toQuorumView(model),
+    nodes: model.nodes.map((node) => toNodeView(node, model)),
+    ha: toHaView(model),
+    guests: summarizeGuestCounts(model),
+    storages: model.storages.map((storageModel) => {
+      const { active, ageMs: _, ...storage } = storageModel
+      return { ...storage, active: active ?? null, full: fullStorages.has(toStorageSubject(storageModel)) }
     }),
     replication: model.replication.map(
       ({ id, guest, source, target, lastSyncS, failures, durationS, error, idle }) => ({
@@ -56,63 +56,63 @@ export function clusterOf(model: ClusterModel): Cluster {
         started: pastTimeFromWallMs(startS * 1000, at),
       })),
     ceph: mapDefined(model.ceph, ({ value }) => ({ health: value.health, checks: [...value.checks] })),
-    notRead: readFailuresOf(model),
+    notRead: listReadFailures(model),
     troubles: findClusterProblems(model),
   }
 }
 
-function differencesOf({ agreement }: ClusterModel): string[] {
-  const { splitBrain, differences } = agreement
+function listDifferences({ viewComparison }: ClusterModel): string[] {
+  const { splitBrain, differences } = viewComparison
   return [...(splitBrain === undefined ? [] : [splitBrain]), ...differences.map(({ sentence }) => sentence)]
 }
 
-function quorumOf(model: ClusterModel): Quorum | undefined {
+function toQuorumView(model: ClusterModel): Quorum | undefined {
   const { qdevice } = model
   const margin = clusterWideMargin(model)
   if (margin === undefined) return undefined
-  const failing = subjectsFailing(model, 'PveHaUnrecoverable')
-  const unrecoverable = failing.size === 0 ? [] : model.guests.filter(({ id }) => failing.has(id))
+  const failingIds = findFailingSubjects(model, 'PveHaUnrecoverable')
+  const unrecoverable = failingIds.size === 0 ? [] : model.guests.filter(({ id }) => failingIds.has(id))
   return {
     quorate: margin.quorate,
     votesPresent: margin.presentVotes,
     votesNeeded: margin.neededVotes,
     votesExpected: margin.expectedVotes,
     survivesFailures: margin.survivesFailures,
-    unrecoverableGuests: unrecoverable.length === 0 ? undefined : unrecoverable.map(guestTitle),
+    unrecoverableGuests: unrecoverable.length === 0 ? undefined : unrecoverable.map(formatGuestName),
     qdevice: margin.qdevice,
     qdeviceVotes: margin.qdeviceVotes,
     qdeviceWords: qdevice?.value.state === 'none' ? undefined : qdevice?.value.words,
   }
 }
 
-function nodeOf(node: NodeModel, { agreement }: ClusterModel): ClusterNode {
-  const others = Object.values(agreement.views).filter(
+function toNodeView(node: NodeModel, { viewComparison }: ClusterModel): ClusterNode {
+  const currentViews = Object.values(viewComparison.views).filter(
     ({ standing }) => standing === 'fresh' || standing === 'no-quorum',
   )
-  const own = node.own?.fresh === true ? node.own.value : undefined
+  const nodeStatus = node.own?.fresh === true ? node.own.value : undefined
   return {
     name: node.name,
     online: node.online ?? null,
     standing: node.standing,
     viewAgeMs: node.viewAgeMs,
-    sees: [...(agreement.views[node.name]?.sees ?? [])],
-    seenBy: others.filter(({ sees }) => sees.includes(node.name)).map((view) => view.node),
-    notSeenBy: others.filter(({ sees }) => !sees.includes(node.name)).map((view) => view.node),
+    sees: [...(viewComparison.views[node.name]?.sees ?? [])],
+    seenBy: currentViews.filter(({ sees }) => sees.includes(node.name)).map((view) => view.node),
+    notSeenBy: currentViews.filter(({ sees }) => !sees.includes(node.name)).map((view) => view.node),
     losingCostsQuorum: node.costsQuorum,
     uptimeS: node.uptimeS,
     version: node.version,
     kernel: node.kernel,
-    cpuRatio: own?.cpuRatio ?? node.row?.cpuRatio,
-    cpus: own?.cpus ?? node.row?.cpus,
-    memoryBytes: own?.memoryBytes ?? node.row?.memoryBytes,
-    memoryMaxBytes: own?.memoryMaxBytes ?? node.row?.memoryMaxBytes,
-    rootUsedBytes: own?.rootUsedBytes ?? node.row?.diskBytes,
-    rootTotalBytes: own?.rootTotalBytes ?? node.row?.diskMaxBytes,
-    loads: own === undefined ? undefined : [...own.loads],
+    cpuRatio: nodeStatus?.cpuRatio ?? node.row?.cpuRatio,
+    cpus: nodeStatus?.cpus ?? node.row?.cpus,
+    memoryBytes: nodeStatus?.memoryBytes ?? node.row?.memoryBytes,
+    memoryMaxBytes: nodeStatus?.memoryMaxBytes ?? node.row?.memoryMaxBytes,
+    rootUsedBytes: nodeStatus?.rootUsedBytes ?? node.row?.diskBytes,
+    rootTotalBytes: nodeStatus?.rootTotalBytes ?? node.row?.diskMaxBytes,
+    loads: nodeStatus === undefined ? undefined : [...nodeStatus.loads],
     haState: node.haState,
     lrm: mapDefined(node.lrm, ({ state, watchdog, dead }) => ({ state, watchdog, dead })),
     inMaintenance: node.inMaintenance,
-    updatesPending: updatesPending(node),
+    updatesPending: countPendingUpdates(node),
     rebootRequired: node.rebootRequired,
     clockOffsetS: node.clockOffsetS,
   }
@@ -122,11 +122,11 @@ function nodeOf(node: NodeModel, { agreement }: ClusterModel): ClusterNode {
  * Returns the number of pending updates, or undefined if the list could not be read. Zero would wrongly mean up to
  * date.
  */
-function updatesPending({ updates }: NodeModel): number | undefined {
+function countPendingUpdates({ updates }: NodeModel): number | undefined {
   return updates === undefined || updates.value.pendingUnknown === true ? undefined : updates.value.pending.length
 }
 
-function haOf({ ha }: ClusterModel): Cluster['ha'] {
+function toHaView({ ha }: ClusterModel): Cluster['ha'] {
   return mapDefined(ha, ({ ageMs, value }) => ({
     ageMs,
     armed: value.armed,
@@ -138,7 +138,7 @@ function haOf({ ha }: ClusterModel): Cluster['ha'] {
   }))
 }
 
-function readFailuresOf(model: ClusterModel): ClusterReadFailure[] {
+function listReadFailures(model: ClusterModel): ClusterReadFailure[] {
   const { nodes, unreached } = model
   const endpoints = Object.entries(unreached).map(([endpoint, { code, sentence }]) => ({
     ...{ node: endpoint, code, sentence },
@@ -146,17 +146,17 @@ function readFailuresOf(model: ClusterModel): ClusterReadFailure[] {
   const sections = nodes.flatMap((node) =>
     (Object.entries(node.errors) as [Section, ReadError][]).map(([section, { code, sentence }]) => ({
       ...{ node: node.name, section, code, sentence },
-      lastReadAgeMs: node.ages[section],
+      lastReadAgeMs: node.sectionAgesMs[section],
     })),
   )
-  return [...endpoints, ...sections, ...failedReadingsOf(model)]
+  return [...endpoints, ...sections, ...listFailedReadings(model)]
 }
 
-function failedReadingsOf(model: ClusterModel): ClusterReadFailure[] {
-  const { checks, context } = checkedClusterOf(model)
-  const online = model.nodes.filter((node) => node.online === true).map(({ name }) => name)
-  return declaredBy(checks, ({ readings }) => readings).flatMap((reading) =>
-    (reading.per === 'node' ? online : ['']).flatMap((node) => {
+function listFailedReadings(model: ClusterModel): ClusterReadFailure[] {
+  const { checks, context } = runClusterChecks(model)
+  const onlineNodes = model.nodes.filter((node) => node.online === true).map(({ name }) => name)
+  return collectDeclarations(checks, ({ readings }) => readings).flatMap((reading) =>
+    (reading.scope === 'node' ? onlineNodes : ['']).flatMap((node) => {
       const result = context.read(reading, node)
       if (result.state !== 'unknown' || result.error === undefined) return []
       const { code, sentence } = result.error
@@ -166,13 +166,13 @@ function failedReadingsOf(model: ClusterModel): ClusterReadFailure[] {
   )
 }
 
-export function guestsOf(model: ClusterModel): Guests {
-  const down = subjectsFailing(model, 'PveGuestDown')
-  const guests = model.guests.map((guest) => ({ ...guestOf(guest, model), down: down.has(guest.id) }))
+export function toGuestsView(model: ClusterModel): GuestsResponse {
+  const downGuestIds = findFailingSubjects(model, 'PveGuestDown')
+  const guests = model.guests.map((guest) => ({ ...toGuestView(guest, model), down: downGuestIds.has(guest.id) }))
   return { cluster: model.cluster, trusted: model.trusted, guests }
 }
 
-function guestOf(guest: GuestModel, { at }: ClusterModel): Guest {
+function toGuestView(guest: GuestModel, { at }: ClusterModel): Guest {
   const { row } = guest
   return {
     id: guest.id,
@@ -205,7 +205,7 @@ function guestOf(guest: GuestModel, { at }: ClusterModel): Guest {
   }
 }
 
-export function guestCountSummaryOf(model: ClusterModel): GuestCountSummary {
+export function summarizeGuestCounts(model: ClusterModel): GuestCountSummary {
   const { guests, backups } = model
   const machines = guests.filter(({ template }) => !template)
   const count = (running: boolean | undefined) => machines.filter((guest) => guest.running === running).length
@@ -218,7 +218,7 @@ export function guestCountSummaryOf(model: ClusterModel): GuestCountSummary {
     stopped: count(false),
     unknown: count(undefined),
     templates: guests.length - machines.length,
-    down: [...subjectsFailing(model, 'PveGuestDown')],
+    down: [...findFailingSubjects(model, 'PveGuestDown')],
     locked: ids(machines.filter(({ lock }) => lock !== undefined)),
     notBackedUp: mapDefined(backups, () => machines.filter(({ backedUp }) => backedUp === false).length),
   }
@@ -230,40 +230,46 @@ const MAX_LISTED_NAMES = 4
 const MAX_DELAY_FOR_EARLY_LISTING_MS = 300_000
 
 /** Returns the subjects for which an alert's check has a finding that is not suppressed. */
-function subjectsFailing(model: ClusterModel, alert: string): ReadonlySet<string> {
-  const { alerts, context } = checkedClusterOf(model)
-  const findings = alerts.flatMap((judged) => (judged.name === alert ? standingFindings(judged, context) : []))
+function findFailingSubjects(model: ClusterModel, alert: string): ReadonlySet<string> {
+  const { alerts, context } = runClusterChecks(model)
+  const findings = alerts.flatMap((evaluation) =>
+    evaluation.name === alert ? listActiveFindings(evaluation, context) : [],
+  )
   return new Set(findings.map(({ subject }) => subject))
 }
 
 /** Lists what the checks have found in a cluster, with the most severe first. */
 function findClusterProblems(model: ClusterModel): SiteProblem[] {
-  const { alerts, context } = checkedClusterOf(model)
-  const all = alerts.flatMap((judged): SiteProblem[] => {
-    if (judged.alert.severity === 'info') return []
-    const severity = judged.alert.severity === 'warning' ? 'warning' : 'critical'
-    const firing = new Set(context.open(judged.name).flatMap((each) => (each.firing ? [each.subject] : [])))
-    const sentences = standingFindings(judged, context)
-      .filter(({ subject }) => judged.alert.forMs <= MAX_DELAY_FOR_EARLY_LISTING_MS || firing.has(subject))
+  const { alerts, context } = runClusterChecks(model)
+  const problems = alerts.flatMap((evaluation): SiteProblem[] => {
+    if (evaluation.alert.severity === 'info') return []
+    const severity = evaluation.alert.severity === 'warning' ? 'warning' : 'critical'
+    const firing = new Set(
+      context.open(evaluation.name).flatMap((openAlert) => (openAlert.firing ? [openAlert.subject] : [])),
+    )
+    const messages = listActiveFindings(evaluation, context)
+      .filter(({ subject }) => evaluation.alert.forMs <= MAX_DELAY_FOR_EARLY_LISTING_MS || firing.has(subject))
       .map(({ sentence }) => sentence)
-    const more = sentences.length - MAX_LISTED_NAMES
-    const shown =
-      more > 1 ? [...sentences.slice(0, MAX_LISTED_NAMES), `${more} more have the same problem.`] : sentences
-    return shown.map((sentence) => ({ severity, sentence }))
+    const omittedCount = messages.length - MAX_LISTED_NAMES
+    const visibleMessages =
+      omittedCount > 1
+        ? [...messages.slice(0, MAX_LISTED_NAMES), `${omittedCount} more have the same problem.`]
+        : messages
+    return visibleMessages.map((sentence) => ({ severity, sentence }))
   })
-  if (all.length > 0 || model.nodes.length > 0) return sortMostSevereFirst(all)
+  if (problems.length > 0 || model.nodes.length > 0) return sortMostSevereFirst(problems)
   return [{ severity: 'warning', sentence: `Cluster ${model.cluster} has not responded yet.` }]
 }
 
-function sortMostSevereFirst(all: readonly SiteProblem[]): SiteProblem[] {
+function sortMostSevereFirst(problems: readonly SiteProblem[]): SiteProblem[] {
   return [
-    ...all.filter(({ severity }) => severity === 'critical'),
-    ...all.filter(({ severity }) => severity === 'warning'),
+    ...problems.filter(({ severity }) => severity === 'critical'),
+    ...problems.filter(({ severity }) => severity === 'warning'),
   ]
 }
 
 /** Joins names as `a, b and c`, or as `a, b, c, d and 3 more` if there are many. */
 export function abbreviateNames(names: readonly string[]): string {
-  if (names.length <= MAX_LISTED_NAMES + 1) return list(names)
+  if (names.length <= MAX_LISTED_NAMES + 1) return formatList(names)
   return `${names.slice(0, MAX_LISTED_NAMES).join(', ')} and ${names.length - MAX_LISTED_NAMES} more`
 }

@@ -1,10 +1,10 @@
 import type { z } from 'zod'
-import type { Events, Event as EventView, eventsQuery } from '../../api/events.ts'
+import type { EventsResponse, Event as EventView, eventsQuery } from '../../api/events.ts'
 import type { Event } from '../../core/state/types.ts'
 import type { EventQuery, StoredEvent } from '../../ports/daemon.ts'
-import { toIsoTimestamp } from './moments.ts'
+import { toIsoTimestamp } from './timestamps.ts'
 
-export function eventOf(event: Event & { readonly id?: number }): EventView {
+export function toEventView(event: Event & { readonly id?: number }): EventView {
   const { id, at, code, severity, sentence, host, device, outlet, operation, guards } = event
   return {
     id,
@@ -20,11 +20,11 @@ export function eventOf(event: Event & { readonly id?: number }): EventView {
   }
 }
 
-export function eventsOf(stored: readonly StoredEvent[]): Events {
-  return { events: stored.map(eventOf).sort((one, other) => (one.id ?? 0) - (other.id ?? 0)) }
+export function toEventsView(storedEvents: readonly StoredEvent[]): EventsResponse {
+  return { events: storedEvents.map(toEventView).sort((a, b) => (a.id ?? 0) - (b.id ?? 0)) }
 }
 
-export function queryOf(query: z.output<typeof eventsQuery>): EventQuery {
+export function toEventQuery(query: z.output<typeof eventsQuery>): EventQuery {
   const { since, after, operation = query.intent, ...rest } = query
   return {
     ...rest,

@@ -4,8 +4,8 @@ import { healthySiteState, hostNow, POLICY, stripNow } from '../../../test/faces
 import type { DevicePolicy, HostPolicy } from '../../core/state/policy.ts'
 import type { State } from '../../core/state/types.ts'
 import { createMetrics } from '../metrics/metrics.ts'
-import { hostReportOf } from './hosts.ts'
-import { statusOf } from './status.ts'
+import { buildHostReport } from './hosts.ts'
+import { buildStatusView } from './status.ts'
 
 /**
  * Builds hosts with one strip each. `read` counts property accesses, because timing on a busy machine proves nothing.
@@ -36,8 +36,8 @@ function siteOf(count: number) {
 }
 
 it.each<[string, (daemon: FakeDaemon) => unknown]>([
-  ['status', (daemon) => statusOf(daemon, [])],
-  ['report of a host', (daemon) => hostReportOf(daemon, 'host-7')],
+  ['status', (daemon) => buildStatusView(daemon, [])],
+  ['report of a host', (daemon) => buildHostReport(daemon, 'host-7')],
   ['scrape', (daemon) => createMetrics(daemon).scrape()],
 ])('the work for a %s grows linearly with the site, and not quadratically', async (_, answer) => {
   const workOf = async (count: number) => {

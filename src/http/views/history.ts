@@ -1,22 +1,22 @@
-import type { History, HistoryLine, HistoryQuery } from '../../api/cluster.ts'
+import type { History, HistoryQuery, HistorySeriesResponse } from '../../api/cluster.ts'
 import type { ApiErrorCode } from '../../api/errors.ts'
 import type { ClusterModel, GuestModel } from '../../core/cluster/model-types.ts'
 import { findName } from '../../core/find-name.ts'
+import { getSeriesDefinitions, type HistorySubjectKind, type RrdPoint } from '../../core/history/metrics.ts'
 import {
   combineSeries,
+  detectResolutionS,
   downsample,
   type HistorySeries,
   pointsInRange,
-  resolutionS,
-  summaryOf,
-} from '../../core/history/lines.ts'
-import { type HistorySubjectKind, type RrdPoint, seriesDefinitionsFor } from '../../core/history/metrics.ts'
-import { type Timeframe, timeframeFor } from '../../core/history/timeframe.ts'
+  summarizeSamples,
+} from '../../core/history/series.ts'
+import { selectTimeframe, type Timeframe } from '../../core/history/timeframe.ts'
 import type { CodedFailure, Result } from '../../core/result.ts'
-import type { At } from '../../core/time.ts'
+import type { Instant } from '../../core/time.ts'
 import type { ApiOutcome, ClusterWatch, HistoryPoint, HistoryQuery as ProxmoxQuery } from '../../ports/cluster.ts'
 import type { WatchedClusterModel } from './cluster-models.ts'
-import { toIsoTimestamp } from './moments.ts'
+import { toIsoTimestamp } from './timestamps.ts'
 
 export type HistoryResult = Result<{ history: History }, CodedFailure<ApiErrorCode>>
 
@@ -29,22 +29,22 @@ export async function fetchHistory(
   { watch, model }: WatchedClusterModel,
   query: HistoryQuery,
   queue: HistoryQueue,
-  now: At,
+  now: Instant,
 ): Promise<HistoryResult> {
   const found = findTarget(model, query.target)
   if (!found.ok) return found
   const { target } = found
-  if (seriesDefinitionsFor(target.subject, query.metric) === undefined) return unsupportedMetric(target, query)
+  if (getSeriesDefinitions(target.subject, query.metric) === undefined) return unsupportedMetricError(target, query)
   const nowS = now.wallMs / 1000
   const toS = Math.min(query.to === undefined ? nowS : Date.parse(query.to) / 1000, nowS)
   const fromS = query.from === undefined ? toS - HOUR_S : Date.parse(query.from) / 1000
   if (fromS >= toS) return { ok: false, code: 'bad-request', sentence: 'The time range is in the future.' }
-  const { timeframe, reaches } = timeframeFor(fromS, nowS)
+  const { timeframe, reaches } = selectTimeframe(fromS, nowS)
   const members: ResourceHistory[] = []
   // Query in batches, because a large cluster would otherwise exceed the limit on concurrent queries.
-  for (let from = 0; from < target.members.length; from += MAX_CONCURRENT_QUERIES) {
+  for (let offset = 0; offset < target.members.length; offset += MAX_CONCURRENT_QUERIES) {
     const batch = target.members
-      .slice(from, from + MAX_CONCURRENT_QUERIES)
+      .slice(offset, offset + MAX_CONCURRENT_QUERIES)
       .map(async ({ name, id }): Promise<ResourceHistory> => {
         const outcome = await queue.ask(watch, { target: id, timeframe, cf: query.cf }, now.monoMs)
         return outcome.ok ? { name, points: outcome.value } : { name, points: [], why: outcome.sentence }
@@ -56,7 +56,7 @@ export async function fetchHistory(
     const sentence = failed[0]?.why ?? 'No cluster nodes have been discovered yet.'
     return { ok: false, code: 'unavailable', sentence }
   }
-  return { ok: true, history: historyOf({ target, query, members, fromS, toS, timeframe, reaches, model }) }
+  return { ok: true, history: buildHistory({ target, query, members, fromS, toS, timeframe, reaches, model }) }
 }
 
 type HistoryInputs = {
@@ -70,15 +70,15 @@ type HistoryInputs = {
   readonly model: WatchedClusterModel['model']
 }
 
-function historyOf({ target, query, members, fromS, toS, timeframe, reaches, model }: HistoryInputs): History {
-  const steps = members.flatMap(({ points }) => resolutionS(points) ?? [])
+function buildHistory({ target, query, members, fromS, toS, timeframe, reaches, model }: HistoryInputs): History {
+  const steps = members.flatMap(({ points }) => detectResolutionS(points) ?? [])
   const stepS = steps.length === 0 ? undefined : Math.max(...steps)
-  const all = members.map(({ points }) => downsample(points, stepS ?? 0))
-  const inside = all.map((points) => pointsInRange(points, fromS, toS, stepS ?? 0))
-  const recipes = seriesDefinitionsFor(target.subject, query.metric) ?? []
-  const lines = recipes.map((recipe) => combineSeries(recipe, inside))
+  const downsampled = members.map(({ points }) => downsample(points, stepS ?? 0))
+  const inRange = downsampled.map((points) => pointsInRange(points, fromS, toS, stepS ?? 0))
+  const definitions = getSeriesDefinitions(target.subject, query.metric) ?? []
+  const lines = definitions.map((definition) => combineSeries(definition, inRange))
   // The unfiltered series show whether the data starts later than the requested range.
-  const firstDataS = earliestSampleTime(recipes.map((recipe) => combineSeries(recipe, all)))
+  const firstDataS = earliestSampleTime(definitions.map((definition) => combineSeries(definition, downsampled)))
   return {
     cluster: model.cluster,
     target: target.id,
@@ -94,27 +94,29 @@ function historyOf({ target, query, members, fromS, toS, timeframe, reaches, mod
     lines: lines.map(toHistoryLine),
     missing: members.flatMap(({ name, points, why }, index) => {
       if (why !== undefined) return [`${name}: ${why}`]
-      const some = recipes.some(
-        (recipe) => summaryOf(combineSeries(recipe, [inside[index] ?? []]).samples) !== undefined,
+      const hasData = definitions.some(
+        (definition) => summarizeSamples(combineSeries(definition, [inRange[index] ?? []]).samples) !== undefined,
       )
-      return some || points.length === 0 ? [] : [`${name} has no data for that period.`]
+      return hasData || points.length === 0 ? [] : [`${name} has no data for that period.`]
     }),
   }
 }
 
-function toHistoryLine({ name, unit, samples }: HistorySeries): HistoryLine {
+function toHistoryLine({ name, unit, samples }: HistorySeries): HistorySeriesResponse {
   const points = samples.map(({ timeS, value }) => ({ timeS, value: value ?? null }))
-  return { name, unit, ...summaryOf(samples), points }
+  return { name, unit, ...summarizeSamples(samples), points }
 }
 
 function earliestSampleTime(lines: readonly HistorySeries[]): number | undefined {
-  const firsts = lines.flatMap(({ samples }) => samples.find(({ value }) => value !== undefined)?.timeS ?? [])
-  return firsts.length === 0 ? undefined : Math.min(...firsts)
+  const firstTimes = lines.flatMap(({ samples }) => samples.find(({ value }) => value !== undefined)?.timeS ?? [])
+  return firstTimes.length === 0 ? undefined : Math.min(...firstTimes)
 }
 
-function unsupportedMetric({ title, subject }: HistoryTarget, { metric }: HistoryQuery): HistoryResult {
-  const known = (['cpu', 'mem', 'disk', 'net', 'load'] as const).filter((each) => seriesDefinitionsFor(subject, each))
-  const sentence = `Proxmox does not record ${metric} for ${title}. Available metrics: ${known.join(', ')}.`
+function unsupportedMetricError({ title, subject }: HistoryTarget, { metric }: HistoryQuery): HistoryResult {
+  const availableMetrics = (['cpu', 'mem', 'disk', 'net', 'load'] as const).filter((candidate) =>
+    getSeriesDefinitions(subject, candidate),
+  )
+  const sentence = `Proxmox does not record ${metric} for ${title}. Available metrics: ${availableMetrics.join(', ')}.`
   return { ok: false, code: 'bad-request', sentence }
 }
 
@@ -134,28 +136,28 @@ export type TargetLookupResult = Result<{ target: HistoryTarget }, CodedFailure<
  * Finds a target by node name, by guest number, ID or name, or by `storage/NODE/NAME`. Without a name it returns the
  * whole cluster.
  */
-function findTarget(model: ClusterModel, given: string | undefined): TargetLookupResult {
-  if (given === undefined) return wholeClusterTarget(model)
-  const name = findName(targetNamesIn(model), given) ?? given
-  const node = model.nodes.find((each) => each.name === name || `node/${each.name}` === name)
+function findTarget(model: ClusterModel, requestedName: string | undefined): TargetLookupResult {
+  if (requestedName === undefined) return wholeClusterTarget(model)
+  const name = findName(listTargetNames(model), requestedName) ?? requestedName
+  const node = model.nodes.find((candidate) => candidate.name === name || `node/${candidate.name}` === name)
   if (node !== undefined) return singleTarget(`node/${node.name}`, node.name, 'node')
-  const storage = model.storages.find((each) => `storage/${each.node}/${each.storage}` === name)
+  const storage = model.storages.find((candidate) => `storage/${candidate.node}/${candidate.storage}` === name)
   if (storage !== undefined) return singleTarget(name, `${storage.storage} on ${storage.node}`, 'storage')
   const byNumber = model.guests.find(({ id, vmid }) => id === name || String(vmid) === name)
   const guests = byNumber === undefined ? model.guests.filter((guest) => guest.name === name) : [byNumber]
-  const [guest, another] = guests
+  const [guest, secondMatch] = guests
   if (guest === undefined) {
     const sentence = `Cluster ${model.cluster} has no node, guest or storage called ${name}.`
     return { ok: false, code: 'no-such-target', sentence }
   }
-  if (another !== undefined) {
+  if (secondMatch !== undefined) {
     const sentence = `Several guests are called ${name}. Specify VMID ${guests.map(({ vmid }) => vmid).join(' or ')}.`
     return { ok: false, code: 'bad-request', sentence }
   }
   return singleTarget(guest.id, guestTitle(guest), 'guest')
 }
 
-function* targetNamesIn({ nodes, storages, guests }: ClusterModel): Generator<string> {
+function* listTargetNames({ nodes, storages, guests }: ClusterModel): Generator<string> {
   for (const { name } of nodes) yield* [name, `node/${name}`]
   for (const { node, storage } of storages) yield `storage/${node}/${storage}`
   for (const { id, name } of guests) yield* [id, name]
@@ -178,7 +180,7 @@ function guestTitle({ vmid, name, node }: GuestModel): string {
 type HistoryPointsResult = ApiOutcome<readonly HistoryPoint[]>
 type CacheEntry = { readonly watch: ClusterWatch; readonly atMs: number; readonly points: Promise<HistoryPointsResult> }
 
-const CACHE_MS = 15_000
+const CACHE_TTL_MS = 15_000
 const MAX_CACHE_ENTRIES = 64
 const MAX_CONCURRENT_QUERIES = 16
 
@@ -192,9 +194,9 @@ export class HistoryQueue {
 
   ask(watch: ClusterWatch, query: ProxmoxQuery, monoMs: number): Promise<HistoryPointsResult> {
     const key = [watch.cluster, query.target, query.timeframe, query.cf].join('\n')
-    const known = this.#cache.get(key)
+    const cachedEntry = this.#cache.get(key)
     // A configuration reload replaces the cluster poller with a new object, which invalidates the cache entry.
-    if (known?.watch === watch && monoMs - known.atMs < CACHE_MS) return known.points
+    if (cachedEntry?.watch === watch && monoMs - cachedEntry.atMs < CACHE_TTL_MS) return cachedEntry.points
     if (this.#inFlight >= MAX_CONCURRENT_QUERIES) {
       const sentence = `The limit of ${MAX_CONCURRENT_QUERIES} history queries at a time has been reached. Try again in a moment.`
       return Promise.resolve({ ok: false, code: 'aborted', sentence })
@@ -208,16 +210,16 @@ export class HistoryQueue {
   }
 
   /** Caches a result and evicts the oldest entries. Failures are removed, so that the next request retries. */
-  #store(key: string, kept: CacheEntry): void {
+  #store(key: string, entry: CacheEntry): void {
     this.#cache.delete(key)
-    this.#cache.set(key, kept)
+    this.#cache.set(key, entry)
     for (const oldest of this.#cache.keys()) {
       if (this.#cache.size <= MAX_CACHE_ENTRIES) break
       this.#cache.delete(oldest)
     }
-    const forget = () => {
-      if (this.#cache.get(key) === kept) this.#cache.delete(key)
+    const evict = () => {
+      if (this.#cache.get(key) === entry) this.#cache.delete(key)
     }
-    void kept.points.then((outcome) => outcome.ok || forget(), forget)
+    void entry.points.then((outcome) => outcome.ok || evict(), evict)
   }
 }

@@ -1,58 +1,58 @@
 import type { Outlet } from '../../api/power.ts'
 import type { Host, HostReport, Probe } from '../../api/status.ts'
-import { outletConflicts } from '../../core/power/outlet-conflicts.ts'
-import { lastProofOf } from '../../core/queries/proofs.ts'
-import { cachedPerCollection } from '../../core/state/derived.ts'
+import { listOutletConflicts } from '../../core/power/outlet-conflicts.ts'
+import { findLatestProof } from '../../core/queries/proofs.ts'
+import { memoizeByCollection } from '../../core/state/memoize.ts'
 import type { HostPolicy } from '../../core/state/policy.ts'
 import type { State } from '../../core/state/types.ts'
-import { type At, elapsedMs, reached } from '../../core/time.ts'
-import type { Daemon, HostExplanation, ProbeStat } from '../../ports/daemon.ts'
-import { mapDefined, toFutureTime, toPastTime } from './moments.ts'
-import { operationsOf, outletsOf, requestOf } from './power.ts'
+import { elapsedMs, type Instant, isReached } from '../../core/time.ts'
+import type { Daemon, HostExplanation, ProbeStats } from '../../ports/daemon.ts'
+import { listOperationViews, listOutletViews, toRequestView } from './power.ts'
+import { mapDefined, toFutureTime, toPastTime } from './timestamps.ts'
 
 const DAY_MS = 86_400_000
 
 /** The data that is shared while one API response is built, so that each value is computed only once. */
 export type ViewContext = {
   readonly state: State
-  readonly now: At
+  readonly now: Instant
   readonly outlets: readonly Outlet[]
   readonly outletsByHost: ReadonlyMap<string | undefined, readonly Outlet[]>
-  readonly stats: ReadonlyMap<string, ProbeStat>
+  readonly stats: ReadonlyMap<string, ProbeStats>
 }
 
 export function createViewContext(daemon: Daemon): ViewContext {
   const state = daemon.state()
   const now = daemon.now()
-  const outlets = outletsOf(state, now)
+  const outlets = listOutletViews(state, now)
   return {
     state,
     now,
     outlets,
     outletsByHost: Map.groupBy(outlets, ({ host }) => host),
-    stats: new Map(daemon.probeStats().map((stat) => [statKey(stat.of, stat.target, stat.channel), stat])),
+    stats: new Map(daemon.probeStats().map((stat) => [probeStatKey(stat.of, stat.target, stat.channel), stat])),
   }
 }
 
-export function statKey(of: ProbeStat['of'], target: string, probe: string): string {
-  return `${of}\n${target}\n${probe}`
+export function probeStatKey(targetKind: ProbeStats['of'], target: string, probe: string): string {
+  return `${targetKind}\n${target}\n${probe}`
 }
 
-export function hostOf(policy: HostPolicy, explanation: HostExplanation | undefined, look: ViewContext): Host {
-  const { state, now } = look
-  const known = state.hostsNow[policy.name]
+export function toHostView(policy: HostPolicy, explanation: HostExplanation | undefined, context: ViewContext): Host {
+  const { state, now } = context
+  const liveState = state.hostsNow[policy.name]
   const record = state.hosts[policy.name]
-  const outlets = look.outletsByHost.get(policy.name) ?? []
+  const outlets = context.outletsByHost.get(policy.name) ?? []
   return {
     name: policy.name,
     address: policy.address,
     cluster: policy.cluster,
-    verdict: known?.verdict ?? 'unknown',
-    since: mapDefined(known?.verdictSince, (at) => toPastTime(at, now)),
-    failures: known?.failures ?? 0,
+    verdict: liveState?.verdict ?? 'unknown',
+    since: mapDefined(liveState?.verdictSince, (at) => toPastTime(at, now)),
+    failures: liveState?.failures ?? 0,
     failureThreshold: state.policy.failureThreshold,
-    lastLife: mapDefined(known?.lastLifeAt, (at) => toPastTime(at, now)),
-    probes: policy.channels.map((probe) => probeOf(policy.name, probe, look)),
+    lastLife: mapDefined(liveState?.lastLifeAt, (at) => toPastTime(at, now)),
+    probes: policy.channels.map((probe) => toProbeView(policy.name, probe, context)),
     outage: mapDefined(record?.outage, (outage) => ({
       id: outage.id,
       started: toPastTime(outage.startedAt, now),
@@ -63,7 +63,9 @@ export function hostOf(policy: HostPolicy, explanation: HostExplanation | undefi
     maxCycles: state.policy.maxCyclesPerOutage,
     cyclesInDay: (record?.cycleTimes ?? []).filter((at) => elapsedMs(at, now) < DAY_MS).length,
     lockout: mapDefined(record?.lockout, ({ at, sentence }) => ({ since: toPastTime(at, now), sentence })),
-    bootGraceUntil: mapDefined(record?.bootGraceUntil, (at) => (reached(at, now) ? undefined : toFutureTime(at, now))),
+    bootGraceUntil: mapDefined(record?.bootGraceUntil, (at) =>
+      isReached(at, now) ? undefined : toFutureTime(at, now),
+    ),
     mapping: {
       verifying: mapDefined(record?.verifying, ({ until }) => toFutureTime(until, now)),
       verified: mapDefined(record?.mappingVerifiedAt, (at) => toPastTime(at, now)),
@@ -71,7 +73,7 @@ export function hostOf(policy: HostPolicy, explanation: HostExplanation | undefi
       doubts: outletMappingConflicts(state, policy),
       suspect: mapDefined(record?.mappingSuspect, ({ at, sentence }) => ({ since: toPastTime(at, now), sentence })),
     },
-    recoveryProof: mapDefined(lastProofOf(state, policy), ({ at, outlets, ...rest }) => ({
+    recoveryProof: mapDefined(findLatestProof(state, policy), ({ at, outlets, ...rest }) => ({
       proved: toPastTime(at, now),
       outlets: outlets.map((key) => key.replace(/\/$/, '')),
       ...rest,
@@ -79,8 +81,8 @@ export function hostOf(policy: HostPolicy, explanation: HostExplanation | undefi
     runsHere: policy.runsHere,
     watchedOnly: policy.levels.length === 0,
     outlets: [...outlets],
-    holds: (known?.refusals ?? []).map(({ code, sentence }) => ({ code, sentence })),
-    heldSince: mapDefined(known?.refusedSince, (at) => toPastTime(at, now)),
+    holds: (liveState?.refusals ?? []).map(({ code, sentence }) => ({ code, sentence })),
+    heldSince: mapDefined(liveState?.refusedSince, (at) => toPastTime(at, now)),
     next: mapDefined(explanation, ({ next }) => ({
       sentence: next.sentence,
       due: mapDefined(next.at, (at) => toFutureTime(at, now)),
@@ -89,11 +91,11 @@ export function hostOf(policy: HostPolicy, explanation: HostExplanation | undefi
 }
 
 function outletMappingConflicts(state: State, host: HostPolicy) {
-  const doubts = outletConflicts(state, host).map(({ code, sentence }) => ({ code, sentence }))
-  return doubts.length === 0 ? undefined : doubts
+  const conflicts = listOutletConflicts(state, host).map(({ code, sentence }) => ({ code, sentence }))
+  return conflicts.length === 0 ? undefined : conflicts
 }
 
-const operationTargets = cachedPerCollection(
+const operationTargets = memoizeByCollection(
   (operations: State['operations']) => new Set(Object.values(operations).map(({ target }) => target)),
 )
 
@@ -102,18 +104,18 @@ const operationTargets = cachedPerCollection(
  * evaluating every guard is too slow for thousands of hosts.
  */
 export function isHealthy(host: string, { state }: ViewContext): boolean {
-  const known = state.hostsNow[host]
+  const liveState = state.hostsNow[host]
   return (
-    known?.verdict === 'up' &&
-    known.failures === 0 &&
+    liveState?.verdict === 'up' &&
+    liveState.failures === 0 &&
     state.hosts[host]?.outage === undefined &&
     !operationTargets(state.operations).has(host)
   )
 }
 
-function probeOf(host: string, probe: HostPolicy['channels'][number], look: ViewContext): Probe {
-  const evidence = look.state.hostsNow[host]?.latest[probe.name]
-  const stat = look.stats.get(statKey('host', host, probe.name))
+function toProbeView(host: string, probe: HostPolicy['channels'][number], context: ViewContext): Probe {
+  const evidence = context.state.hostsNow[host]?.latest[probe.name]
+  const stat = context.stats.get(probeStatKey('host', host, probe.name))
   return {
     name: probe.name,
     // The last reply takes precedence over the probe's definition, because a particular reply may only prove that the
@@ -122,26 +124,26 @@ function probeOf(host: string, probe: HostPolicy['channels'][number], look: View
     says: evidence?.says,
     detail: evidence?.detail,
     noSuchName: evidence?.noSuchName,
-    asked: mapDefined(evidence?.sentAt, (at) => toPastTime(at, look.now)),
+    asked: mapDefined(evidence?.sentAt, (at) => toPastTime(at, context.now)),
     durationMs: stat?.last?.durationMs,
   }
 }
 
 /** Returns the report on a host, or undefined if the host is not monitored. */
-export function hostReportOf(daemon: Daemon, name: string): HostReport | undefined {
-  const look = createViewContext(daemon)
-  const policy = look.state.policy.hosts.find((host) => host.name === name)
+export function buildHostReport(daemon: Daemon, name: string): HostReport | undefined {
+  const context = createViewContext(daemon)
+  const policy = context.state.policy.hosts.find((host) => host.name === name)
   if (policy === undefined) return undefined
   const explanation = daemon.explain(name)
-  const host = hostOf(policy, explanation, look)
+  const host = toHostView(policy, explanation, context)
   const targets = new Set([name, ...host.outlets.map((outlet) => `outlet:${outlet.device}/${outlet.outlet}`)])
   return {
     host,
     sentence: explanation?.sentence,
     guards: (explanation?.guards ?? []).map(({ code, holds, sentence }) => ({ code, holds, sentence })),
-    operations: operationsOf(look.state, look.now).filter((operation) => targets.has(operation.target)),
-    requests: Object.values(look.state.requests)
+    operations: listOperationViews(context.state, context.now).filter((operation) => targets.has(operation.target)),
+    requests: Object.values(context.state.requests)
       .filter((request) => request.target === '*' || targets.has(request.target))
-      .map((request) => requestOf(request, look.now)),
+      .map((request) => toRequestView(request, context.now)),
   }
 }

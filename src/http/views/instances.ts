@@ -1,20 +1,21 @@
-import type { Pair } from '../../api/pair.ts'
-import type { At } from '../../core/time.ts'
+import type { InstancePair } from '../../api/pair.ts'
+import type { Instant } from '../../core/time.ts'
 import type { PairStatus } from '../../ports/pair.ts'
-import { mapDefined, toPastTime } from './moments.ts'
+import { mapDefined, toPastTime } from './timestamps.ts'
 
-export function pairOf({ name, role, leader, trouble, instances }: PairStatus, now: At): Pair {
+export function toPairView({ name, role, leader, trouble, instances }: PairStatus, now: Instant): InstancePair {
   return {
     name,
     role,
     leader: leader && { ...leader, since: mapDefined(leader.since, (at) => toPastTime(at, now)) },
     etcdError: trouble,
-    instances: instances.map(({ heardAt, sightings, problems, differences, ...instance }) => {
-      const seen = Object.values(sightings)
+    instances: instances.map(({ heardAt, hostVerdicts, problems, differences, ...instance }) => {
+      const hostSightings = Object.values(hostVerdicts)
       return {
         ...instance,
         heard: toPastTime(heardAt, now),
-        hostsUp: seen.length === 0 ? undefined : seen.filter(({ verdict }) => verdict === 'up').length,
+        hostsUp:
+          hostSightings.length === 0 ? undefined : hostSightings.filter(({ verdict }) => verdict === 'up').length,
         problems: [...problems],
         differences: [...differences],
       }

@@ -1,10 +1,10 @@
 import type { PatchRunResponse } from '../../api/patching.ts'
-import { type PatchRun, summaryOf } from '../../core/patching/run.ts'
-import type { At } from '../../core/time.ts'
-import { toPastTime } from './moments.ts'
+import { type PatchRun, summarizePatchRun } from '../../core/patching/run.ts'
+import type { Instant } from '../../core/time.ts'
+import { toPastTime } from './timestamps.ts'
 
-export function patchRunOf(run: PatchRun, now: At): PatchRunResponse {
+export function toPatchRunResponse(run: PatchRun, now: Instant): PatchRunResponse {
   const { id, playbook, state, startedAt, reportedAt, guests } = run
   const times = { started: toPastTime(startedAt, now), reported: toPastTime(reportedAt, now) }
-  return { id, playbook, state, ...times, sentence: summaryOf(run), guests: [...guests] }
+  return { id, playbook, state, ...times, sentence: summarizePatchRun(run), guests: [...guests] }
 }

@@ -1,69 +1,77 @@
 import type { Device, Operation, Outlet, PowerRequest as RequestView } from '../../api/power.ts'
-import { cachedPerCollection } from '../../core/state/derived.ts'
 import {
   type OutletProgress,
   outletKey,
   type PowerOperation,
   type PowerRequest,
 } from '../../core/state/features/power.ts'
+import { memoizeByCollection } from '../../core/state/memoize.ts'
 import type { DevicePolicy, HostPolicy } from '../../core/state/policy.ts'
-import { policyIndex } from '../../core/state/policy-index.ts'
+import { getPolicyIndex } from '../../core/state/policy-index.ts'
 import type { State } from '../../core/state/types.ts'
-import { type At, later } from '../../core/time.ts'
-import { mapDefined, msUntilDue, toFutureTime, toPastTime } from './moments.ts'
+import { addMs, type Instant } from '../../core/time.ts'
+import { mapDefined, msUntilDue, toFutureTime, toPastTime } from './timestamps.ts'
 
 /** Most outlet names are plain numbers, which are compared without loading collation data. */
-const compareOutletNames = (one: string, other: string) =>
-  Number(one) - Number(other) || one.localeCompare(other, 'en', { numeric: true })
+const compareOutletNames = (a: string, b: string) =>
+  Number(a) - Number(b) || a.localeCompare(b, 'en', { numeric: true })
 
 type PoweredHost = { readonly host: HostPolicy; readonly level: number }
 
 /** Lists all outlets: those that are configured, those that power a host, and those that the device reports. */
-export function outletsOf(state: State, now: At): Outlet[] {
-  const feeding = hostsByOutlet(state)
+export function listOutletViews(state: State, now: Instant): Outlet[] {
+  const poweredHosts = hostsByOutlet(state)
   const outlets: Outlet[] = []
   for (const device of state.policy.devices) {
     for (const outlet of outletNames(device, state)) {
-      outlets.push(outletOf(device, outlet, feeding.get(outletKey({ device: device.name, outlet })), state, now))
+      outlets.push(
+        toOutletView(device, outlet, poweredHosts.get(outletKey({ device: device.name, outlet })), state, now),
+      )
     }
   }
   return outlets
 }
 
 function hostsByOutlet(state: State): Map<string, PoweredHost> {
-  const feeding = new Map<string, PoweredHost>()
+  const poweredHosts = new Map<string, PoweredHost>()
   for (const host of state.policy.hosts) {
     host.levels.forEach((refs, level) => {
-      for (const ref of refs) feeding.set(outletKey(ref), { host, level })
+      for (const ref of refs) poweredHosts.set(outletKey(ref), { host, level })
     })
   }
-  return feeding
+  return poweredHosts
 }
 
 /** Indexes the per-outlet steps of the running power operations by `DEVICE/OUTLET`. */
-const legsByOutlet = cachedPerCollection((operations: State['operations']) => {
-  const legs = Object.values(operations).flatMap((operation: PowerOperation) =>
-    operation.outlets.map((leg: OutletProgress) => ({ leg, owed: mustTurnBackOn(operation, leg) })),
+const progressByOutlet = memoizeByCollection((operations: State['operations']) => {
+  const progressEntries = Object.values(operations).flatMap((operation: PowerOperation) =>
+    operation.outlets.map((progress: OutletProgress) => ({ leg: progress, owed: mustTurnBackOn(operation, progress) })),
   )
-  return Map.groupBy(legs, ({ leg }) => outletKey(leg.ref))
+  return Map.groupBy(progressEntries, ({ leg: progress }) => outletKey(progress.ref))
 })
 
 function outletNames(device: DevicePolicy, state: State): string[] {
   const names = new Set(device.outlets.map((outlet) => outlet.outlet))
-  for (const host of policyIndex(state.policy).hostsOfDevice(device.name)) {
+  for (const host of getPolicyIndex(state.policy).hostsOnDevice(device.name)) {
     for (const ref of host.levels.flat()) if (ref.device === device.name) names.add(ref.outlet)
   }
   for (const name of Object.keys(state.devicesNow[device.name]?.readings ?? {})) names.add(name)
   return [...names].sort(compareOutletNames)
 }
 
-function outletOf(device: DevicePolicy, name: string, feeds: PoweredHost | undefined, state: State, now: At): Outlet {
+function toOutletView(
+  device: DevicePolicy,
+  name: string,
+  poweredHost: PoweredHost | undefined,
+  state: State,
+  now: Instant,
+): Outlet {
   const ref = { device: device.name, outlet: name }
   const key = outletKey(ref)
-  const policy = policyIndex(state.policy).outlet(ref)
+  const policy = getPolicyIndex(state.policy).outlet(ref)
   const reading = state.devicesNow[device.name]?.readings[name]
   const record = state.outlets[key]
-  const legs = legsByOutlet(state.operations).get(key) ?? []
+  const progressEntries = progressByOutlet(state.operations).get(key) ?? []
   // An invalid meter reading is treated as missing.
   const watts = Number.isFinite(reading?.watts) ? reading?.watts : undefined
   const maxWatts = policy?.maxWatts
@@ -72,18 +80,18 @@ function outletOf(device: DevicePolicy, name: string, feeds: PoweredHost | undef
     outlet: name,
     label: policy?.label,
     alias: reading?.alias,
-    host: feeds?.host.name,
-    cluster: feeds?.host.cluster,
-    level: feeds?.level,
+    host: poweredHost?.host.name,
+    cluster: poweredHost?.host.cluster,
+    level: poweredHost?.level,
     state: reading?.state ?? 'unknown',
     watts,
     maxWatts,
     overLimit: watts !== undefined && maxWatts !== undefined && watts > maxWatts,
     protected: policy?.protected === true,
-    read: mapDefined(reading, (known) => toPastTime(known.at, now)),
-    offByUs: legs.some(({ owed }) => owed),
+    read: mapDefined(reading, (outletReading) => toPastTime(outletReading.at, now)),
+    offByUs: progressEntries.some(({ owed }) => owed),
     deviceTimer: mapDefined(
-      legs.map(({ leg }) => armedTimerDeadline(leg)).find((at) => at !== undefined),
+      progressEntries.map(({ leg: progress }) => armedTimerDeadline(progress)).find((at) => at !== undefined),
       (at) => toFutureTime(at, now),
     ),
     offByPersonSince: mapDefined(record?.manuallyOffSince, (at) => toPastTime(at, now)),
@@ -92,20 +100,20 @@ function outletOf(device: DevicePolicy, name: string, feeds: PoweredHost | undef
   }
 }
 
-export function devicesOf(state: State, now: At): Device[] {
+export function listDeviceViews(state: State, now: Instant): Device[] {
   return state.policy.devices.map(({ name, driver }) => {
-    const known = state.devicesNow[name]
+    const liveState = state.devicesNow[name]
     const pin = state.pins[name]
-    const faults = Object.values(known?.faults ?? {}).flat()
+    const faults = Object.values(liveState?.faults ?? {}).flat()
     return {
       name,
       driver,
-      reachable: known?.reachable ?? null,
-      since: mapDefined(known?.since, (at) => toPastTime(at, now)),
-      failures: known?.failures ?? 0,
-      identityOk: known?.identityOk,
+      reachable: liveState?.reachable ?? null,
+      since: mapDefined(liveState?.since, (at) => toPastTime(at, now)),
+      failures: liveState?.failures ?? 0,
+      identityOk: liveState?.identityOk,
       pinned: mapDefined(pin, ({ deviceId, model, at }) => ({ deviceId, model, since: toPastTime(at, now) })),
-      lastError: known?.lastError,
+      lastError: liveState?.lastError,
       faults:
         faults.length === 0
           ? undefined
@@ -115,15 +123,15 @@ export function devicesOf(state: State, now: At): Device[] {
 }
 
 /** Reports whether the watchdog turned the outlet off and still has to turn it on and verify that. */
-function mustTurnBackOn(operation: PowerOperation, leg: OutletProgress): boolean {
-  return operation.kind !== 'off' && leg.offCommittedAt !== undefined && leg.step !== 'on'
+function mustTurnBackOn(operation: PowerOperation, progress: OutletProgress): boolean {
+  return operation.kind !== 'off' && progress.offCommittedAt !== undefined && progress.step !== 'on'
 }
 
-export function operationsOf(state: State, now: At): Operation[] {
-  return Object.values(state.operations).map((operation) => operationOf(operation, now))
+export function listOperationViews(state: State, now: Instant): Operation[] {
+  return Object.values(state.operations).map((operation) => toOperationView(operation, now))
 }
 
-export function operationOf(operation: PowerOperation, now: At): Operation {
+export function toOperationView(operation: PowerOperation, now: Instant): Operation {
   return {
     id: operation.id,
     target: operation.target,
@@ -139,39 +147,39 @@ export function operationOf(operation: PowerOperation, now: At): Operation {
     mustBeOnBy: mapDefined(operation.mustBeOnBy, (at) => toFutureTime(at, now)),
     aborted: operation.aborted,
     verifiesMapping: operation.verifiesMapping === true,
-    legs: operation.outlets.map((leg) => ({
-      device: leg.ref.device,
-      outlet: leg.ref.outlet,
-      step: leg.step,
-      attempts: leg.attempts,
-      state: leg.last?.state,
-      watts: leg.last?.watts,
-      owesOn: mustTurnBackOn(operation, leg),
-      deviceTimer: mapDefined(armedTimerDeadline(leg), (at) => toFutureTime(at, now)),
-      lastError: leg.lastError,
+    legs: operation.outlets.map((progress) => ({
+      device: progress.ref.device,
+      outlet: progress.ref.outlet,
+      step: progress.step,
+      attempts: progress.attempts,
+      state: progress.last?.state,
+      watts: progress.last?.watts,
+      owesOn: mustTurnBackOn(operation, progress),
+      deviceTimer: mapDefined(armedTimerDeadline(progress), (at) => toFutureTime(at, now)),
+      lastError: progress.lastError,
     })),
   }
 }
 
-function armedTimerDeadline(leg: OutletProgress): At | undefined {
-  return leg.timerArmed === 'yes' ? leg.deviceTimerAt : undefined
+function armedTimerDeadline(progress: OutletProgress): Instant | undefined {
+  return progress.timerArmed === 'yes' ? progress.deviceTimerAt : undefined
 }
 
 /**
  * Returns when the outlets are due to be turned on again. The off time counts from the power-off or from when this
  * process first saw the outlets off, whichever gives the earlier result.
  */
-function offPeriodEnd(operation: PowerOperation, now: At): At | undefined {
+function offPeriodEnd(operation: PowerOperation, now: Instant): Instant | undefined {
   const ends = [operation.allOffAt, operation.holdSeenAt]
     .filter((at) => at !== undefined)
-    .map((at) => later(at, operation.holdMs))
-    .sort((one, other) => msUntilDue(one, now) - msUntilDue(other, now))
+    .map((at) => addMs(at, operation.holdMs))
+    .sort((a, b) => msUntilDue(a, now) - msUntilDue(b, now))
   return operation.allOffAt === undefined ? undefined : ends[0]
 }
 
-export function requestOf(request: PowerRequest, now: At): RequestView {
+export function toRequestView(request: PowerRequest, now: Instant): RequestView {
   const { until } = request
-  const end = until === 'release' ? undefined : 'at' in until ? until.at : later(until.renewedAt, until.ttlMs)
+  const end = until === 'release' ? undefined : 'at' in until ? until.at : addMs(until.renewedAt, until.ttlMs)
   return {
     id: request.id,
     target: request.target,

@@ -2,7 +2,7 @@ import type { Problem } from '../../api/problems.ts'
 import { listProblems } from '../../core/problems/list.ts'
 import type { Daemon } from '../../ports/daemon.ts'
 import { currentClusters } from './cluster-models.ts'
-import { futureTimeFromWallMs, mapDefined, pastTimeFromWallMs } from './moments.ts'
+import { futureTimeFromWallMs, mapDefined, pastTimeFromWallMs } from './timestamps.ts'
 
 /**
  * The maximum number of firing alerts to read, newest first. The watchdog's own alerts are also available from the
@@ -10,7 +10,7 @@ import { futureTimeFromWallMs, mapDefined, pastTimeFromWallMs } from './moments.
  */
 const MAX_ALERTS = 200
 
-export function problemsOf(daemon: Daemon): Problem[] {
+export function listProblemViews(daemon: Daemon): Problem[] {
   const now = daemon.now()
   const clusters = currentClusters(daemon).map(({ model }) => model)
   const { firing, formerGuests } = readAlerts(daemon)

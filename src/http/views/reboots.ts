@@ -1,13 +1,16 @@
-import type { Reboot, Reboots } from '../../api/reboots.ts'
-import type { At } from '../../core/time.ts'
-import type { KnownReboot, RebootsAnswer } from '../../ports/reboots.ts'
-import { mapDefined, pastTimeFromWallMs } from './moments.ts'
+import type { Reboot, RebootsResponse } from '../../api/reboots.ts'
+import type { Instant } from '../../core/time.ts'
+import type { IndexedReboot, RebootListResult } from '../../ports/reboots.ts'
+import { mapDefined, pastTimeFromWallMs } from './timestamps.ts'
 
-export function rebootsOf({ cluster, node, host, reboots }: Extract<RebootsAnswer, { ok: true }>, now: At): Reboots {
-  return { cluster, node, host, reboots: reboots.map((reboot) => rebootOf(reboot, now)) }
+export function toRebootsView(
+  { cluster, node, host, reboots }: Extract<RebootListResult, { ok: true }>,
+  now: Instant,
+): RebootsResponse {
+  return { cluster, node, host, reboots: reboots.map((reboot) => toRebootView(reboot, now)) }
 }
 
-function rebootOf({ boot, bootId, atMs, lastLifeMs, verdict }: KnownReboot, now: At): Reboot {
+function toRebootView({ boot, bootId, atMs, lastLifeMs, verdict }: IndexedReboot, now: Instant): Reboot {
   const { cause, confidence, sentence, lines, missing, couldBe, before } = verdict
   return {
     boot,

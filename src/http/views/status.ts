@@ -1,89 +1,89 @@
 import type { Problem } from '../../api/problems.ts'
 import type { Health, Status } from '../../api/status.ts'
 import type { SiteProblem } from '../../api/values.ts'
-import { modeOf } from '../../core/state/initial.ts'
+import { getEffectiveMode } from '../../core/state/initial.ts'
 import type { Daemon, StoredEvent } from '../../ports/daemon.ts'
-import { alertingSummaryOf } from './alerts.ts'
-import { eventsOf } from './events.ts'
-import { createViewContext, hostOf, isHealthy, type ViewContext } from './hosts.ts'
-import { pairOf } from './instances.ts'
-import { mapDefined, toIsoTimestamp, toPastTime } from './moments.ts'
-import { devicesOf, operationsOf, requestOf } from './power.ts'
-import { problemsOf } from './problems.ts'
+import { toAlertingSummary } from './alerts.ts'
+import { toEventsView } from './events.ts'
+import { createViewContext, isHealthy, toHostView, type ViewContext } from './hosts.ts'
+import { toPairView } from './instances.ts'
+import { listDeviceViews, listOperationViews, toRequestView } from './power.ts'
+import { listProblemViews } from './problems.ts'
+import { mapDefined, toIsoTimestamp, toPastTime } from './timestamps.ts'
 
 /** The number of recent events that the status includes. */
 export const STATUS_EVENT_COUNT = 10
 
-export function statusOf(daemon: Daemon, recent: readonly StoredEvent[]): Status {
-  const look = createViewContext(daemon)
-  const { state, now } = look
+export function buildStatusView(daemon: Daemon, recentEvents: readonly StoredEvent[]): Status {
+  const context = createViewContext(daemon)
+  const { state, now } = context
   const round = state.roundNow.now
   const hosts = state.policy.hosts.map((host) =>
-    hostOf(host, isHealthy(host.name, look) ? undefined : daemon.explain(host.name), look),
+    toHostView(host, isHealthy(host.name, context) ? undefined : daemon.explain(host.name), context),
   )
-  const problems = problemsOf(daemon)
+  const problems = listProblemViews(daemon)
   return {
     version: daemon.about.version,
     at: toIsoTimestamp(now.wallMs),
     started: toPastTime(daemon.about.startedAt, now),
     configuration: daemon.about.configuration,
-    mode: modeOf(state),
+    mode: getEffectiveMode(state),
     dryRunForced: state.meta.meta?.forcedDryRun,
     round: {
       number: round?.round ?? 0,
       intervalMs: state.policy.intervalMs,
       started: mapDefined(round?.at, (at) => toPastTime(at, now)),
     },
-    health: healthOf(daemon),
-    pair: mapDefined(daemon.pair?.status(), (pair) => pairOf(pair, now)),
+    health: buildHealthView(daemon),
+    pair: mapDefined(daemon.pair?.status(), (pair) => toPairView(pair, now)),
     referencesAnswer: round?.referencesAnswer ?? null,
     selfIsolated: mapDefined(round?.isolatedSince, (at) => toPastTime(at, now)),
     storms: Object.entries(round?.storms ?? {}).map(([cluster, at]) => ({ cluster, since: toPastTime(at, now) })),
     brokenProbes: [...(round?.brokenChannels ?? [])],
     problems,
-    troubles: troublesOf(problems),
+    troubles: toLegacyProblems(problems),
     unprotected: daemon.protectionGaps?.().slice(),
     hosts,
-    references: referencesOf(look),
-    devices: devicesOf(state, now),
-    otherOutlets: look.outlets.filter((outlet) => outlet.host === undefined),
-    operations: operationsOf(state, now),
-    requests: Object.values(state.requests).map((request) => requestOf(request, now)),
-    events: eventsOf(recent).events,
+    references: listReferenceViews(context),
+    devices: listDeviceViews(state, now),
+    otherOutlets: context.outlets.filter((outlet) => outlet.host === undefined),
+    operations: listOperationViews(state, now),
+    requests: Object.values(state.requests).map((request) => toRequestView(request, now)),
+    events: toEventsView(recentEvents).events,
   }
 }
 
-function referencesOf(look: ViewContext): Status['references'] {
-  return look.state.policy.references.map(({ name, address, channels }) => {
-    const seen = channels.map((probe) => ({
+function listReferenceViews(context: ViewContext): Status['references'] {
+  return context.state.policy.references.map(({ name, address, channels }) => {
+    const probeResults = channels.map((probe) => ({
       probe,
-      last: look.stats.get(`reference\n${name}\n${probe}`)?.last,
+      last: context.stats.get(`reference\n${name}\n${probe}`)?.last,
     }))
-    const asked = seen.filter(({ last }) => last !== undefined)
+    const completedProbes = probeResults.filter(({ last }) => last !== undefined)
     return {
       name,
       address,
-      answers: asked.length === 0 ? null : asked.some(({ last }) => last?.says === 'life'),
-      probes: seen.map(({ probe, last }) => ({
+      answers: completedProbes.length === 0 ? null : completedProbes.some(({ last }) => last?.says === 'life'),
+      probes: probeResults.map(({ probe, last }) => ({
         name: probe,
         proves: 'none' as const,
         says: last?.says,
         detail: last?.detail,
-        asked: mapDefined(last?.at, (at) => toPastTime(at, look.now)),
+        asked: mapDefined(last?.at, (at) => toPastTime(at, context.now)),
         durationMs: last?.durationMs,
       })),
     }
   })
 }
 
-export function healthOf(daemon: Daemon): Health {
+export function buildHealthView(daemon: Daemon): Health {
   const { lastRoundAt, reasons, ...rest } = daemon.health()
   const now = daemon.now()
   return {
     ...rest,
     reasons: [...reasons],
     lastRound: mapDefined(lastRoundAt, (at) => toPastTime(at, now)),
-    storeWritable: storeWritable(daemon),
+    storeWritable: isStoreWritable(daemon),
     proved: mapDefined(daemon.proof?.(), (proof) => ({ healthy: proof.well, reasons: [...proof.reasons] })),
     alerting: tryAlertingSummary(daemon),
   }
@@ -95,19 +95,19 @@ export function healthOf(daemon: Daemon): Health {
  */
 function tryAlertingSummary(daemon: Daemon): Health['alerting'] {
   try {
-    return mapDefined(daemon.alerting, (alerting) => alertingSummaryOf(alerting.status(), daemon.now()))
+    return mapDefined(daemon.alerting, (alerting) => toAlertingSummary(alerting.status(), daemon.now()))
   } catch {
     return undefined
   }
 }
 
 /** Reports whether the state can be written. It is assumed to be writable until the first round shows otherwise. */
-export function storeWritable(daemon: Daemon): boolean {
+export function isStoreWritable(daemon: Daemon): boolean {
   return daemon.state().roundNow.now?.storeOk !== false
 }
 
 /** Reduces the problems to the sentences that older clients expect. */
-function troublesOf(problems: readonly Problem[]): SiteProblem[] {
+function toLegacyProblems(problems: readonly Problem[]): SiteProblem[] {
   return problems.flatMap(({ severity, title }): SiteProblem[] =>
     severity === 'info' ? [] : [{ severity: severity === 'warning' ? severity : 'critical', sentence: `${title}.` }],
   )

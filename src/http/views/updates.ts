@@ -1,20 +1,20 @@
-import type { HostUpdateResponse, UpdateRunResponse, Updates } from '../../api/updates.ts'
-import { asClause, withGuestTitles } from '../../core/phrase.ts'
+import type { HostUpdateResponse, UpdateRunResponse, UpdatesResponse } from '../../api/updates.ts'
+import { asClause, withGuestTitles } from '../../core/format.ts'
 import {
   changesToUndo,
   currentHost,
   estimateRemainingMs,
-  hasStopped,
+  hasUpdateStopped,
   hostUpdateDurationMs,
-} from '../../core/queries/live-update.ts'
-import { describeProofStage, runKindOf } from '../../core/queries/proofs.ts'
+} from '../../core/queries/active-update.ts'
+import { describeProofStage, getRunKind } from '../../core/queries/proofs.ts'
 import type { HostUpdate, Placement, UpdateRun } from '../../core/state/features/updates.ts'
 import type { State } from '../../core/state/types.ts'
-import { type At, later } from '../../core/time.ts'
+import { addMs, type Instant } from '../../core/time.ts'
 import type { Daemon } from '../../ports/daemon.ts'
-import { mapDefined, toFutureTime, toPastTime } from './moments.ts'
+import { mapDefined, toFutureTime, toPastTime } from './timestamps.ts'
 
-export function updatesOf(daemon: Daemon, now: At): Updates {
+export function buildUpdatesView(daemon: Daemon, now: Instant): UpdatesResponse {
   const state = daemon.state()
   const opensInMs = daemon.updates?.()?.windowOpensInMs() ?? 0
   return {
@@ -22,44 +22,44 @@ export function updatesOf(daemon: Daemon, now: At): Updates {
       hosts,
       automatic,
       windows: windows.map(({ text }) => text),
-      opens: opensInMs > 0 ? toFutureTime(later(now, opensInMs), now) : undefined,
+      opens: opensInMs > 0 ? toFutureTime(addMs(now, opensInMs), now) : undefined,
     })),
-    run: mapDefined(newestRuns(state)[0], (run) => updateRunOf(state, run, now)),
+    run: mapDefined(listRunsNewestFirst(state)[0], (run) => toUpdateRunResponse(state, run, now)),
   }
 }
 
 /** Returns the update runs, newest first. The active run always comes first, even if the clock has jumped. */
-export function newestRuns(state: State): UpdateRun[] {
+export function listRunsNewestFirst(state: State): UpdateRun[] {
   const endMs = ({ ended }: UpdateRun) => ended?.at.wallMs ?? Number.MAX_SAFE_INTEGER
   return Object.values(state.updateRuns).sort((a, b) => endMs(b) - endMs(a))
 }
 
-export function runStateOf(run: UpdateRun): UpdateRunResponse['state'] {
+export function getUpdateRunState(run: UpdateRun): UpdateRunResponse['state'] {
   if (run.ended !== undefined) return run.abortedBy === undefined ? 'finished' : 'aborted'
-  if (run.paused !== undefined) return hasStopped(run) ? 'stopped' : 'paused'
+  if (run.paused !== undefined) return hasUpdateStopped(run) ? 'stopped' : 'paused'
   if (run.abortedBy !== undefined) return 'aborting'
   // Waiting for a migration, dpkg or a boot is part of updating a host, so it counts as running.
   return run.waiting !== undefined && !run.isProof && currentHost(run)?.startedAt === undefined ? 'waiting' : 'running'
 }
 
-export function updateRunOf({ policy }: State, run: UpdateRun, now: At): UpdateRunResponse {
+export function toUpdateRunResponse({ policy }: State, run: UpdateRun, now: Instant): UpdateRunResponse {
   const { id, by, securityOnly, ended } = run
-  const state = runStateOf(run)
-  const held = ended === undefined ? (run.paused ?? run.waiting) : undefined
+  const state = getUpdateRunState(run)
+  const hold = ended === undefined ? (run.paused ?? run.waiting) : undefined
   return {
     id,
-    kind: runKindOf(run),
+    kind: getRunKind(run),
     by,
     state,
-    code: held?.code,
-    sentence: (ended ?? held)?.sentence ?? describeActivity(run),
+    code: hold?.code,
+    sentence: (ended ?? hold)?.sentence ?? describeActivity(run),
     securityOnly,
     started: toPastTime(run.startedAt, now),
     ended: mapDefined(ended, ({ at }) => toPastTime(at, now)),
     leftMs: state === 'running' ? estimateRemainingMs(run, policy.updates?.canary?.host, now) : undefined,
     leftovers: ended === undefined ? changesToUndo(run) : [],
     // A test stores `work` only for compatibility with older instances, so it is not shown as an update.
-    hosts: run.hosts.map((host) => hostUpdateOf(run.isProof ? { ...host, work: undefined } : host, now)),
+    hosts: run.hosts.map((host) => toHostUpdateResponse(run.isProof ? { ...host, work: undefined } : host, now)),
   }
 }
 
@@ -68,11 +68,11 @@ function describeActivity(run: UpdateRun): string {
   if (!surveyed) return 'Checking all hosts before making any changes.'
   const host = currentHost(run)
   if (lastAction === undefined || host?.startedAt === undefined) return `Checking ${host?.host ?? 'the cluster'}.`
-  const what = withGuestTitles(asClause(lastAction.what), host.guests)
-  return `${lastAction.result === undefined ? 'Current' : 'Last'} action: ${what}.`
+  const description = withGuestTitles(asClause(lastAction.what), host.guests)
+  return `${lastAction.result === undefined ? 'Current' : 'Last'} action: ${description}.`
 }
 
-function hostUpdateOf(update: HostUpdate, now: At): HostUpdateResponse {
+function toHostUpdateResponse(update: HostUpdate, now: Instant): HostUpdateResponse {
   const { host, step, since, result, work, guests, notes } = update
   return {
     host,

@@ -1,41 +1,47 @@
 import type { UpsOutage, UpsStatusResponse, UpsUnit } from '../../api/ups.ts'
 import {
   activePowerOutage,
+  getPowerSource,
+  getStatusReading,
   hasFreshStatus,
-  powerSourceOf,
   reportsOutputOff,
-  statusReadingOf,
 } from '../../core/queries/supply.ts'
 import type { PowerOutage } from '../../core/state/features/ups.ts'
 import type { State } from '../../core/state/types.ts'
 import type { UpsUnitPolicy } from '../../core/state/ups-policy.ts'
-import { type At, later } from '../../core/time.ts'
+import { addMs, type Instant } from '../../core/time.ts'
 import { summarizeOutage } from '../../core/ups/report.ts'
 import { type UpcomingStage, upcomingStages } from '../../core/ups/timing/due.ts'
-import { mapDefined, toFutureTime, toIsoTimestamp, toPastTime } from './moments.ts'
+import { mapDefined, toFutureTime, toIsoTimestamp, toPastTime } from './timestamps.ts'
 
-export function upsOf(state: State, now: At): UpsStatusResponse {
-  const live = activePowerOutage(state)
+export function buildUpsStatus(state: State, now: Instant): UpsStatusResponse {
+  const activeOutage = activePowerOutage(state)
   const ended = Object.values(state.powerOutages).filter(({ phase }) => phase === 'over')
   return {
     configured: state.policy.ups !== undefined,
-    units: (state.policy.ups?.units ?? []).map((unit) => unitOf(state, unit, now)),
-    outage: mapDefined(live, (one) => outageOf(one, now, upcomingStages(state, one, now))),
-    ended: ended.sort((a, b) => b.startedAt.wallMs - a.startedAt.wallMs).map((one) => outageOf(one, now)),
+    units: (state.policy.ups?.units ?? []).map((unit) => toUpsUnitView(state, unit, now)),
+    outage: mapDefined(activeOutage, (outage) => toUpsOutageView(outage, now, upcomingStages(state, outage, now))),
+    ended: ended.sort((a, b) => b.startedAt.wallMs - a.startedAt.wallMs).map((outage) => toUpsOutageView(outage, now)),
   }
 }
 
-function unitOf(state: State, unit: UpsUnitPolicy, now: At): UpsUnit {
+function toUpsUnitView(state: State, unit: UpsUnitPolicy, now: Instant): UpsUnit {
   const row = state.upsUnits[unit.name]
-  const known = state.upsNow[unit.name]
-  const heard = hasFreshStatus(state, unit, now) || reportsOutputOff(known)
-  const { chargePercent, runtimeMs, loadPercent, watts, status = [] } = statusReadingOf(known) ?? known?.heard ?? {}
+  const liveState = state.upsNow[unit.name]
+  const heard = hasFreshStatus(state, unit, now) || reportsOutputOff(liveState)
+  const {
+    chargePercent,
+    runtimeMs,
+    loadPercent,
+    watts,
+    status = [],
+  } = getStatusReading(liveState) ?? liveState?.heard ?? {}
   return {
     name: unit.name,
-    supply: powerSourceOf(state, unit, now),
+    supply: getPowerSource(state, unit, now),
     since: mapDefined(row?.since, (at) => toPastTime(at, now)),
     heard,
-    why: heard ? undefined : (known?.reading.sentence ?? 'The UPS has not responded yet.'),
+    why: heard ? undefined : (liveState?.reading.sentence ?? 'The UPS has not responded yet.'),
     status: [...status],
     chargePercent,
     runtimeMs,
@@ -45,8 +51,8 @@ function unitOf(state: State, unit: UpsUnitPolicy, now: At): UpsUnit {
   }
 }
 
-function outageOf(outage: PowerOutage, now: At, ahead: readonly UpcomingStage[] = []): UpsOutage {
-  const postponed = ahead.filter(({ stage }) => stage.postponedToMs !== undefined)
+function toUpsOutageView(outage: PowerOutage, now: Instant, upcoming: readonly UpcomingStage[] = []): UpsOutage {
+  const postponed = upcoming.filter(({ stage }) => stage.postponedToMs !== undefined)
   return {
     id: outage.id,
     started: toIsoTimestamp(outage.startedAt.wallMs),
@@ -57,7 +63,7 @@ function outageOf(outage: PowerOutage, now: At, ahead: readonly UpcomingStage[] 
       name,
       postponedTo: mapDefined(
         postponed.find(({ index }) => index === at),
-        ({ inMs }) => toFutureTime(later(now, inMs), now),
+        ({ inMs }) => toFutureTime(addMs(now, inMs), now),
       ),
       begun: mapDefined(begunAt, (at) => toPastTime(at, now)),
       why,

@@ -4,7 +4,7 @@ import { createServer as createTlsServer } from 'node:https'
 import { type AddressInfo, connect, createServer as createTcpServer, type Server as TcpServer } from 'node:net'
 import { afterEach, describe, expect, it } from 'vitest'
 import { selfSigned } from '../../../test/sockets/certificate.ts'
-import { httpCall, retryAfterMs } from './call.ts'
+import { httpCall, parseRetryAfterMs } from './call.ts'
 
 const open: (Server | TcpServer)[] = []
 afterEach(() => {
@@ -61,7 +61,7 @@ describe('httpCall', () => {
   it('httpCall rejects a response that is too large or is not HTTP', async () => {
     const large = await serve((_, outgoing) => outgoing.end('x'.repeat(2_000)))
     expect(
-      await httpCall({ url: `http://127.0.0.1:${large}/`, timeoutMs: 5_000, maxAnswerBytes: 1_000 }),
+      await httpCall({ url: `http://127.0.0.1:${large}/`, timeoutMs: 5_000, maxResponseBytes: 1_000 }),
     ).toMatchObject({ code: 'malformed-answer' })
     const odd = await listen(createTcpServer((socket) => socket.end('SSH-2.0-odd\r\n')))
     expect(await httpCall({ url: `http://127.0.0.1:${odd}/`, timeoutMs: 5_000 })).toMatchObject({
@@ -136,7 +136,7 @@ describe('retryAfterMs', () => {
     ['Wed, 31 Dec 1969 00:00:00 GMT', 0],
     ['99999999', 86_400_000],
   ])('retryAfterMs interprets the header %s', (header, ms) => {
-    expect(retryAfterMs(header, 1_000)).toBe(ms)
+    expect(parseRetryAfterMs(header, 1_000)).toBe(ms)
   })
 })
 
@@ -144,13 +144,13 @@ describe.each(['http', 'https'])('a request by %s that must not arrive late', (s
   async function start(listener: RequestListener) {
     const server = scheme === 'http' ? createServer(listener) : createTlsServer(selfSigned('device'), listener)
     const url = `${scheme}://127.0.0.1:${await listen(server)}/`
-    return { url, timeoutMs: 60_000, tls: { verify: false } as const, mayLeave: () => true }
+    return { url, timeoutMs: 60_000, tls: { verify: false } as const, canSend: () => true }
   }
 
   it('a guarded request is sent only before its deadline and only to a trusted server', async () => {
     let requests = 0
     const call = await start((_, response) => response.end(String(++requests)))
-    expect(await httpCall({ ...call, mayLeave: () => false })).toMatchObject({ code: 'timeout', mayHaveArrived: false })
+    expect(await httpCall({ ...call, canSend: () => false })).toMatchObject({ code: 'timeout', mayHaveArrived: false })
     expect(await httpCall(call)).toMatchObject({ text: '1' })
     expect(await httpCall({ ...call, tls: undefined })).toMatchObject(
       scheme === 'http' ? { ok: true } : { code: 'tls' },

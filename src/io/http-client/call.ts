@@ -2,7 +2,7 @@ import { type ClientRequest, request as plainRequest, type RequestOptions } from
 import { request as tlsRequest } from 'node:https'
 import { connect, isIP, type Socket } from 'node:net'
 import { connect as connectTls } from 'node:tls'
-import { durationText } from '../../core/phrase.ts'
+import { formatDurationText } from '../../core/format.ts'
 import type { Failure } from '../../core/result.ts'
 import { loadPin, type Pin, type TlsSettings } from '../tls/pinning.ts'
 import { type ExchangeError, exchange } from './exchange.ts'
@@ -18,12 +18,12 @@ export type HttpCall = {
   /** How to verify the certificate of an https server. By default, the usual certificate authorities are trusted. */
   readonly tls?: TlsSettings
   /** The maximum size of the response body, 256 KiB by default. A larger response is a failure. */
-  readonly maxAnswerBytes?: number
+  readonly maxResponseBytes?: number
   /**
    * A guard for requests that must not arrive late. It is called once the connection is established, and nothing is
    * sent if it returns false. If the request fails, the connection is reset so that the kernel stops retransmitting it.
    */
-  readonly mayLeave?: () => boolean
+  readonly canSend?: () => boolean
 }
 
 /**
@@ -60,34 +60,39 @@ const CONNECT_ERROR_CODES = new Set([
 /** Sends one HTTP request over a new connection. It never throws for network errors, server errors or invalid URLs. */
 export async function httpCall(call: HttpCall): Promise<HttpResponse | HttpFailure> {
   const url = URL.parse(call.url)
-  if (url === null) return failed('unreachable', 'the address is not a valid URL', false)
+  if (url === null) return httpFailure('unreachable', 'the address is not a valid URL', false)
   if (url.protocol !== 'https:' && url.protocol !== 'http:') {
-    return failed('unreachable', 'the URL must start with http:// or https://', false)
+    return httpFailure('unreachable', 'the URL must start with http:// or https://', false)
   }
   const loaded = call.tls === undefined || url.protocol === 'http:' ? undefined : loadPin(call.tls)
-  if (loaded?.ok === false) return failed('tls', loaded.sentence, false)
-  const { body, timeoutMs, signal, mayLeave, maxAnswerBytes: maxBytes = MAX_RESPONSE_BYTES } = call
+  if (loaded?.ok === false) return httpFailure('tls', loaded.sentence, false)
+  const { body, timeoutMs, signal, canSend, maxResponseBytes: maxBytes = MAX_RESPONSE_BYTES } = call
   const pin = loaded?.pin
-  let tcp: Socket | undefined
-  const open = () => createRequest(call, url, pin, (socket) => (tcp = socket))
-  const onAbandon = () => tcp?.readyState === 'open' && tcp.resetAndDestroy()
-  const end = await exchange(open, { body, timeoutMs, signal, mayLeave, maxBytes, pin, onAbandon })
-  if (!end.ok) return failureOf(end, timeoutMs, maxBytes)
-  const { statusCode = 0, headers } = end.incoming
+  let tcpSocket: Socket | undefined
+  const open = () => createRequest(call, url, pin, (socket) => (tcpSocket = socket))
+  const onAbandon = () => tcpSocket?.readyState === 'open' && tcpSocket.resetAndDestroy()
+  const result = await exchange(open, { body, timeoutMs, signal, canSend, maxBytes, pin, onAbandon })
+  if (!result.ok) return toHttpFailure(result, timeoutMs, maxBytes)
+  const { statusCode = 0, headers } = result.incoming
   return {
     ok: true,
     status: statusCode,
     headers,
-    text: end.text,
+    text: result.text,
     ...(body === undefined ? {} : { sentBytes: Buffer.byteLength(body) }),
-    retryAfterMs: retryAfterMs(headers['retry-after'], Date.now()),
+    retryAfterMs: parseRetryAfterMs(headers['retry-after'], Date.now()),
   }
 }
 
-function createRequest(call: HttpCall, url: URL, pin: Pin | undefined, onTcp: (socket: Socket) => void): ClientRequest {
+function createRequest(
+  call: HttpCall,
+  url: URL,
+  pin: Pin | undefined,
+  onTcpSocket: (socket: Socket) => void,
+): ClientRequest {
   const options: RequestOptions & { rejectUnauthorized?: boolean; secureContext?: unknown } = {
     method: call.method ?? (call.body === undefined ? 'GET' : 'POST'),
-    ...(call.mayLeave === undefined ? { agent: false } : resettableConnection(url, pin, onTcp)),
+    ...(call.canSend === undefined ? { agent: false } : resettableConnectionOptions(url, pin, onTcpSocket)),
     headers: {
       ...(call.body === undefined ? {} : { 'content-length': Buffer.byteLength(call.body) }),
       ...call.headers,
@@ -101,12 +106,16 @@ function createRequest(call: HttpCall, url: URL, pin: Pin | undefined, onTcp: (s
  * Creates the connection without an HTTP agent. Only a TCP socket can be reset, and an agent does not expose the TCP
  * socket beneath a TLS connection.
  */
-function resettableConnection(url: URL, pin: Pin | undefined, onTcp: (socket: Socket) => void): RequestOptions {
+function resettableConnectionOptions(
+  url: URL,
+  pin: Pin | undefined,
+  onTcpSocket: (socket: Socket) => void,
+): RequestOptions {
   const host = url.hostname.replace(/^\[|\]$/g, '')
   const defaultPort = url.protocol === 'https:' ? 443 : 80
   const createConnection = () => {
     const socket = connect({ host, port: Number(url.port) || defaultPort })
-    onTcp(socket)
+    onTcpSocket(socket)
     if (url.protocol === 'http:') return socket
     const servername = isIP(host) === 0 ? host : undefined
     return connectTls({ socket, host, servername, rejectUnauthorized: pin === undefined, secureContext: pin?.context })
@@ -114,22 +123,25 @@ function resettableConnection(url: URL, pin: Pin | undefined, onTcp: (socket: So
   return { defaultPort, createConnection }
 }
 
-function failureOf({ cause, detail, sent }: ExchangeError, timeoutMs: number, maxBytes: number): HttpFailure {
-  if (cause === 'aborted') return failed('aborted', 'the request was cancelled', sent)
-  if (cause === 'timeout') return failed('timeout', `no complete response within ${durationText(timeoutMs)}`, sent)
-  if (cause === 'late') return failed('timeout', 'the request could not be sent in time', false)
-  if (cause === 'invalid') return failed('unreachable', `the request could not be created (${detail})`, false)
-  if (cause === 'untrusted') return failed('tls', detail, false)
-  if (cause === 'too-large') return failed('malformed-answer', `the response is larger than ${maxBytes} bytes`, true)
+function toHttpFailure({ cause, detail, sent }: ExchangeError, timeoutMs: number, maxBytes: number): HttpFailure {
+  if (cause === 'aborted') return httpFailure('aborted', 'the request was cancelled', sent)
+  if (cause === 'timeout')
+    return httpFailure('timeout', `no complete response within ${formatDurationText(timeoutMs)}`, sent)
+  if (cause === 'late') return httpFailure('timeout', 'the request could not be sent in time', false)
+  if (cause === 'invalid') return httpFailure('unreachable', `the request could not be created (${detail})`, false)
+  if (cause === 'untrusted') return httpFailure('tls', detail, false)
+  if (cause === 'too-large')
+    return httpFailure('malformed-answer', `the response is larger than ${maxBytes} bytes`, true)
   if (/^(?:ERR_TLS|CERT_|UNABLE_TO|DEPTH_ZERO|SELF_SIGNED|ERR_SSL|EPROTO)/.test(detail)) {
-    return failed('tls', `the TLS connection failed (${detail})`, false)
+    return httpFailure('tls', `the TLS connection failed (${detail})`, false)
   }
-  if (detail.startsWith('HPE_')) return failed('malformed-answer', `the response is not valid HTTP (${detail})`, true)
+  if (detail.startsWith('HPE_'))
+    return httpFailure('malformed-answer', `the response is not valid HTTP (${detail})`, true)
   const mayHaveArrived = (sent || cause === 'truncated') && !CONNECT_ERROR_CODES.has(detail)
-  return failed('unreachable', `the connection failed (${detail})`, mayHaveArrived)
+  return httpFailure('unreachable', `the connection failed (${detail})`, mayHaveArrived)
 }
 
-function failed(code: HttpFailure['code'], sentence: string, mayHaveArrived: boolean): HttpFailure {
+function httpFailure(code: HttpFailure['code'], sentence: string, mayHaveArrived: boolean): HttpFailure {
   return { ok: false, code, sentence, mayHaveArrived }
 }
 
@@ -139,7 +151,7 @@ const MAX_RETRY_AFTER_MS = 24 * 3_600_000
 /**
  * Parses a `Retry-After` header (seconds or a date, RFC 9110) into milliseconds. Returns undefined if it is invalid.
  */
-export function retryAfterMs(header: string | undefined, nowMs: number): number | undefined {
+export function parseRetryAfterMs(header: string | undefined, nowMs: number): number | undefined {
   if (header === undefined) return undefined
   const text = header.trim()
   // Some services send fractions of a second.

@@ -39,12 +39,12 @@ test('a request that is reported as not sent is not written to a kept-alive conn
   const { seen, get } = await keptAlive()
   await get('/first')
   let asked = false
-  const mayLeave = () => (asked = true)
+  const canSend = () => (asked = true)
   // In an event loop callback, Node assigns the socket before any promise continues.
   const end = await new Promise((resolve) =>
     setImmediate(() => {
       const cancel = new AbortController()
-      resolve(get('/cancelled', { signal: cancel.signal, mayLeave }))
+      resolve(get('/cancelled', { signal: cancel.signal, canSend }))
       cancel.abort()
     }),
   )

@@ -11,12 +11,12 @@ export type ExchangeOptions = {
   /** A response with a longer body fails. The limit applies after `decode`. */
   readonly maxBytes: number
   /** If set, only the end of the body is kept: at least this many bytes, rounded up to whole chunks. */
-  readonly keepBytes?: number
+  readonly tailBytes?: number
   readonly decode?: (incoming: IncomingMessage) => Readable
   /** The certificate policy against which each new connection is checked before anything is sent. */
   readonly pin?: Pin
   /** Called once the connection is established. Nothing is sent if it returns false. */
-  readonly mayLeave?: () => boolean
+  readonly canSend?: () => boolean
   /** Called before the connection is closed, if the exchange failed after the request was sent. */
   readonly onAbandon?: () => void
 }
@@ -26,14 +26,14 @@ export type ExchangeResponse = {
   readonly incoming: IncomingMessage
   readonly text: string
   readonly wireBytes: number
-  /** The number of bytes before `text` that `keepBytes` dropped. */
+  /** The number of bytes before `text` that `tailBytes` dropped. */
   readonly droppedBytes: number
 }
 
 export type ExchangeError = {
   readonly ok: false
   /**
-   * `invalid` means that the request is not valid HTTP, `late` that `mayLeave` refused, and `truncated` that the body
+   * `invalid` means that the request is not valid HTTP, `late` that `canSend` refused, and `truncated` that the body
    * was cut off.
    */
   readonly cause: 'invalid' | 'connection' | 'untrusted' | 'late' | 'timeout' | 'aborted' | 'truncated' | 'too-large'
@@ -55,24 +55,24 @@ export function exchange(
   open: () => ClientRequest,
   options: ExchangeOptions,
 ): Promise<ExchangeResponse | ExchangeError> {
-  const { signal, timeoutMs, pin, mayLeave, maxBytes, keepBytes = Number.POSITIVE_INFINITY } = options
+  const { signal, timeoutMs, pin, canSend, maxBytes, tailBytes = Number.POSITIVE_INFINITY } = options
   const { promise, resolve } = Promise.withResolvers<ExchangeResponse | ExchangeError>()
   let outgoing: ClientRequest | undefined
   let sent = false
   let finished = false
   let wireBytes = 0
-  const finish = (end: ExchangeResponse | ExchangeError) => {
+  const finish = (result: ExchangeResponse | ExchangeError) => {
     finished = true
     clearTimeout(timer)
     signal?.removeEventListener('abort', abort)
     // The cleanup is deferred because it must not run inside Node's own event handler. Resetting the socket beneath TLS
     // closes it immediately, Node 24 then frees its HTTP parser twice, and a later call crashes the process.
     queueMicrotask(() => {
-      if (!end.ok && sent) options.onAbandon?.()
+      if (!result.ok && sent) options.onAbandon?.()
       // This leaves a kept-alive connection open if it has already returned to its agent.
       outgoing?.destroy()
     })
-    resolve(end)
+    resolve(result)
   }
   const fail = (cause: ExchangeError['cause'], detail = '', stale = false) =>
     finish({ ok: false, cause, detail, sent, stale, wireBytes })
@@ -87,12 +87,13 @@ export function exchange(
     incoming.on('data', (chunk: Buffer) => {
       wireBytes += chunk.length
     })
-    for (const stream of new Set([incoming, body])) stream.on('error', (error) => fail('truncated', codeOf(error)))
+    for (const stream of new Set([incoming, body]))
+      stream.on('error', (error) => fail('truncated', getErrorCode(error)))
     body.on('data', (chunk: Buffer) => {
       bytes += chunk.length
       if (bytes > maxBytes) return fail('too-large')
       chunks.push(chunk)
-      while (bytes - droppedBytes - (chunks[0] as Buffer).length >= keepBytes) {
+      while (bytes - droppedBytes - (chunks[0] as Buffer).length >= tailBytes) {
         droppedBytes += (chunks.shift() as Buffer).length
       }
     })
@@ -103,22 +104,22 @@ export function exchange(
     outgoing = request
     request.on('response', receive)
     request.on('error', (error) => {
-      const code = codeOf(error)
+      const code = getErrorCode(error)
       fail('connection', code, request.reusedSocket && (code === 'ECONNRESET' || code === 'EPIPE'))
     })
     const send = () => {
       if (finished) return
-      if (mayLeave?.() === false) return fail('late')
+      if (canSend?.() === false) return fail('late')
       sent = true
       request.end(options.body)
     }
-    if (pin === undefined && mayLeave === undefined) return send()
+    if (pin === undefined && canSend === undefined) return send()
     request.on('socket', (socket) => {
       if (request.reusedSocket) return send()
       socket.once(request.protocol === 'https:' ? 'secureConnect' : 'connect', () => {
-        const refusal = pin?.refusal(socket as TLSSocket)
-        if (refusal === undefined) send()
-        else fail('untrusted', refusal)
+        const certificateError = pin?.refusal(socket as TLSSocket)
+        if (certificateError === undefined) send()
+        else fail('untrusted', certificateError)
       })
     })
   }
@@ -128,12 +129,12 @@ export function exchange(
     if (signal?.aborted) abort()
     else start(open())
   } catch (error) {
-    fail('invalid', codeOf(error))
+    fail('invalid', getErrorCode(error))
   }
   return promise
 }
 
-function codeOf(error: unknown): string {
+function getErrorCode(error: unknown): string {
   const { code, name } = error as NodeJS.ErrnoException
   return code ?? name ?? 'UNKNOWN'
 }

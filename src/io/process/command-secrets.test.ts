@@ -1,6 +1,6 @@
 import { describe, expect, test } from 'vitest'
 import { secretArguments } from './command-secrets.ts'
-import { withoutSecrets } from './last-output-line.ts'
+import { redactSecretEncodings } from './last-output-line.ts'
 
 describe('redacting echoed arguments', () => {
   test.each([
@@ -15,12 +15,12 @@ describe('redacting echoed arguments', () => {
     [['-c', 'exec outlet "--password=hunter2"'], 'login with *** refused'],
     [['-c', 'echo hunter2|outlet'], 'login with *** refused'],
   ])('a password in the arguments %j is redacted', (args, shown) => {
-    expect(withoutSecrets('login with hunter2 refused', secretArguments(args))).toBe(shown)
+    expect(redactSecretEncodings('login with hunter2 refused', secretArguments(args))).toBe(shown)
   })
 
   test('the programs, options and addresses of a script are not redacted', () => {
     const secrets = secretArguments(['-c', 'curl --fail -u me:hunter2 10.0.0.5:8080 || snmpset -v2c 10.0.0.6'])
     const said = 'curl: (7) --fail: 10.0.0.5:8080 refused; snmpset: 10.0.0.6 refused'
-    expect(withoutSecrets(said, secrets)).toBe(said)
+    expect(redactSecretEncodings(said, secrets)).toBe(said)
   })
 })

@@ -13,9 +13,9 @@ const SALT = 'proxmox-watchdog: the words of a command'
 /**
  * Returns a stable ID for a command, made of a hash of its arguments and the program name, such as `9f3ac1d2 (outlet)`.
  */
-export function commandIdentity(words: readonly string[]): string {
-  const hash = scryptSync(JSON.stringify(words), SALT, 4, SCRYPT_COST).toString('hex')
-  return `${hash} (${basename(words[0] ?? '')})`
+export function commandIdentity(argv: readonly string[]): string {
+  const hash = scryptSync(JSON.stringify(argv), SALT, 4, SCRYPT_COST).toString('hex')
+  return `${hash} (${basename(argv[0] ?? '')})`
 }
 
 /** Removes the credentials and the query from an address, so that `admin:pw@10.0.0.5/x?key=1` becomes `10.0.0.5/x`. */
@@ -28,15 +28,15 @@ const MIN_SECRET_LENGTH = 4
 
 /** Returns the parts of a command's arguments that may be secret and must be redacted from the program's output. */
 export function secretArguments(args: readonly string[]): string[] {
-  const values = args.flatMap((word) => [
-    ...candidateSecrets(word),
-    ...(/\s/.test(word) ? scriptArguments(word).flatMap(candidateSecrets) : []),
+  const values = args.flatMap((arg) => [
+    ...candidateSecrets(arg),
+    ...(/\s/.test(arg) ? scriptArguments(arg).flatMap(candidateSecrets) : []),
   ])
   return values.filter((value) => value.length >= MIN_SECRET_LENGTH && !HARMLESS_ARGUMENT.test(value))
 }
 
-function candidateSecrets(word: string): string[] {
-  const value = word.startsWith('-') ? optionValue(word) : word
+function candidateSecrets(arg: string): string[] {
+  const value = arg.startsWith('-') ? optionValue(arg) : arg
   if (value === undefined) return []
   const parts = /^[a-z][a-z0-9+.-]*:\/\/|[@?]/i.test(value) ? urlCredentialsAndQueryValues(value) : []
   // The parts after `=` and `:` are included too, as in `--user me:password`.
@@ -49,8 +49,8 @@ function candidateSecrets(word: string): string[] {
 }
 
 /** Returns the value of `--password=x` or `-px`, unless the latter could be a multi-letter option. */
-function optionValue(word: string): string | undefined {
-  return /=(.*)$/s.exec(word)?.[1] ?? /^-[a-z](?=.*[^a-z-])(.+)$/is.exec(word)?.[1]
+function optionValue(arg: string): string | undefined {
+  return /=(.*)$/s.exec(arg)?.[1] ?? /^-[a-z](?=.*[^a-z-])(.+)$/is.exec(arg)?.[1]
 }
 
 /** Matches one word, with its quotes, of a script passed as an argument (`sh -c 'curl -u me:password ...'`). */
@@ -58,10 +58,10 @@ const SCRIPT_WORD = /(?:'[^']*'|"(?:\\.|[^"\\])*"|\\.|[^\s'"\\;|&()<>])+/gs
 
 /** Returns the unquoted words of an inline script, except for the names of the programs that it runs. */
 function scriptArguments(script: string): string[] {
-  const words = [...script.matchAll(SCRIPT_WORD)].filter(({ index, 0: word }) => {
+  const argv = [...script.matchAll(SCRIPT_WORD)].filter(({ index, 0: word }) => {
     return /^\w+=/.test(word) || !/(?:^|[;|&(\n])\s*$/.test(script.slice(0, index))
   })
-  return words.map(([word]) => word.replace(/'([^']*)'|"((?:\\.|[^"\\])*)"|\\(.)/gs, '$1$2$3'))
+  return argv.map(([word]) => word.replace(/'([^']*)'|"((?:\\.|[^"\\])*)"|\\(.)/gs, '$1$2$3'))
 }
 
 function urlCredentialsAndQueryValues(address: string): string[] {
@@ -81,7 +81,7 @@ const FENCE_DEVICE_ID = /\bfence_\w+(?: \w+=\S+)*/g
 /** Replaces the device IDs in a text from an earlier version with the current ones, which contain no secrets. */
 export function redactLegacyDeviceIds(text: string): string {
   return text
-    .replace(LEGACY_COMMAND_ID, (_, words: string) => commandIdentity(JSON.parse(words)))
+    .replace(LEGACY_COMMAND_ID, (_, argv: string) => commandIdentity(JSON.parse(argv)))
     .replace(TRUNCATED_COMMAND_ID, 'a command')
     .replace(FENCE_DEVICE_ID, (id) =>
       /[@?]/.test(id) ? id.replace(/=(\S+)/g, (_, value: string) => `=${addressWithoutSecrets(value)}`) : id,

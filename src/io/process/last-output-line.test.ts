@@ -1,5 +1,5 @@
 import { describe, expect, test } from 'vitest'
-import { lastOutputLine, withoutSecrets } from './last-output-line.ts'
+import { lastOutputLine, redactSecretEncodings } from './last-output-line.ts'
 import type { ChildOutcome } from './run-child.ts'
 
 const said = (stdout: string, stderr: string, more: Partial<ChildOutcome> = {}): ChildOutcome => ({
@@ -39,12 +39,12 @@ describe('the last line of output', () => {
     ['in base64', 'hunter2', 'Basic aHVudGVyMg=='],
     ['one line of several', 'one\ntwo', 'saw two'],
   ])('a secret is redacted %s', (_, secret, text) => {
-    const clean = withoutSecrets(text, [secret, 'other'])
+    const clean = redactSecretEncodings(text, [secret, 'other'])
     expect(clean).toContain('***')
     expect(clean).not.toMatch(/hunter2|aHVud|a.{0,6}b/)
   })
 
   test('a secret that starts with another secret is redacted entirely', () => {
-    expect(withoutSecrets('x hunter2345 y', ['hunter2', 'hunter2345'])).toBe('x *** y')
+    expect(redactSecretEncodings('x hunter2345 y', ['hunter2', 'hunter2345'])).toBe('x *** y')
   })
 })

@@ -4,54 +4,54 @@ const MAX_LINE_LENGTH = 240
 
 /**
  * Returns one line of a failed program's output for an error message, or an empty string if it printed nothing.
- * `choose` picks from the lines of stdout followed by stderr, and takes the last by default. Control characters are
+ * `selectLine` picks from the lines of stdout followed by stderr, and takes the last by default. Control characters are
  * removed, and secrets are redacted in all known encodings.
  */
 export function lastOutputLine(
   outcome: ChildOutcome,
   secrets: readonly string[],
-  choose: (lines: readonly string[]) => string | undefined = (lines) => lines.at(-1),
+  selectLine: (lines: readonly string[]) => string | undefined = (lines) => lines.at(-1),
 ): string {
-  const cut = outcome.truncated || outcome.timedOut || outcome.aborted
-  const lines = [outcome.stdout, outcome.stderr].flatMap((text) => completeLines(text, cut))
-  const line = withoutSecrets(choose(lines.filter((text) => text.trim() !== '')) ?? '', secrets)
+  const isTruncated = outcome.truncated || outcome.timedOut || outcome.aborted
+  const lines = [outcome.stdout, outcome.stderr].flatMap((text) => completeLines(text, isTruncated))
+  const line = redactSecretEncodings(selectLine(lines.filter((text) => text.trim() !== '')) ?? '', secrets)
     // biome-ignore lint/suspicious/noControlCharactersInRegex: a program's output may hold terminal escapes
     .replace(/[\u0000-\u001f\u007f-\u009f]+/g, ' ')
     .trim()
   return line.length > MAX_LINE_LENGTH ? `${line.slice(0, MAX_LINE_LENGTH)}…` : line
 }
 
-export function withoutSecrets(text: string, secrets: readonly string[]): string {
+export function redactSecretEncodings(text: string, secrets: readonly string[]): string {
   // The longest encoding is replaced first, so that replacing a shorter one does not leave part of it behind.
-  const spellings = secrets.flatMap(encodingsOf).sort((a, b) => b.length - a.length)
-  return spellings.reduce((rest, spelling) => rest.replaceAll(spelling, '***'), text)
+  const encodings = secrets.flatMap(listEncodings).sort((a, b) => b.length - a.length)
+  return encodings.reduce((rest, encoding) => rest.replaceAll(encoding, '***'), text)
 }
 
 /**
  * Splits output into lines. It drops the last line of truncated output, because a partial secret would not be redacted.
  */
-function completeLines(text: string, cut: boolean): string[] {
-  return text.split('\n').slice(0, cut ? -1 : undefined)
+function completeLines(text: string, isTruncated: boolean): string[] {
+  return text.split('\n').slice(0, isTruncated ? -1 : undefined)
 }
 
-function encodingsOf(secret: string): string[] {
-  const inJson = JSON.stringify(secret).slice(1, -1)
-  const inXml = secret
+function listEncodings(secret: string): string[] {
+  const jsonEscaped = JSON.stringify(secret).slice(1, -1)
+  const xmlEscaped = secret
     .replaceAll('&', '&amp;')
     .replaceAll('<', '&lt;')
     .replaceAll('>', '&gt;')
     .replaceAll('"', '&quot;')
-  const spellings = [
+  const encodings = [
     secret,
     secret.trim(),
     ...secret.split(/\r?\n/),
-    inJson,
-    inXml,
+    jsonEscaped,
+    xmlEscaped,
     encodeURIComponent(secret.toWellFormed()),
     // The next two entries are the escaping used by Python's repr() and by its shlex.quote().
     secret.replaceAll('\\', '\\\\').replaceAll("'", "\\'"),
     secret.replaceAll("'", `'"'"'`),
     Buffer.from(secret).toString('base64'),
   ]
-  return [...new Set(spellings)].filter((spelling) => spelling.trim() !== '')
+  return [...new Set(encodings)].filter((encoding) => encoding.trim() !== '')
 }

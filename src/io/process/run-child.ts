@@ -1,5 +1,5 @@
 import { type ChildProcess, spawn } from 'node:child_process'
-import { inPath } from './in-path.ts'
+import { isProgramInPath } from './in-path.ts'
 
 export type ChildRequest = {
   /** A path, or a name that is looked up in the child's PATH. It is never run through a shell. */
@@ -19,7 +19,7 @@ export type ChildRequest = {
   /** The delay between SIGTERM and SIGKILL, 500 ms by default. */
   readonly killGraceMs?: number
   /** How long to wait after SIGKILL before reporting the child as `unkillable`, 1 s by default. */
-  readonly reapMs?: number
+  readonly reapTimeoutMs?: number
 }
 
 /**
@@ -59,7 +59,7 @@ const PIPE_DRAIN_MS = 250
 
 /**
  * Runs a program to completion and returns the outcome. It never rejects, and always resolves within `timeoutMs` +
- * `killGraceMs` + `reapMs`. The program gets its own process group, which is signalled as a whole so that none of its
+ * `killGraceMs` + `reapTimeoutMs`. The program gets its own process group, which is signalled as a whole so that none of its
  * children outlives a timeout. If the watchdog is killed, the program keeps running, so that an ON in progress
  * completes.
  */
@@ -96,7 +96,7 @@ function supervise(
   let endedBy: 'timeout' | 'abort' | undefined
   let exit: ChildTermination | undefined
 
-  const after = (ms: number, act: () => void) => timers.add(setTimeout(act, ms))
+  const schedule = (ms: number, callback: () => void) => timers.add(setTimeout(callback, ms))
   const finish = (end: ChildTermination) => {
     for (const timer of timers) clearTimeout(timer)
     request.signal?.removeEventListener('abort', onAbort)
@@ -115,13 +115,13 @@ function supervise(
       truncated: stdout.truncated || stderr.truncated,
     })
   }
-  const stop = (why: 'timeout' | 'abort') => {
+  const stop = (reason: 'timeout' | 'abort') => {
     if (endedBy !== undefined || exit !== undefined) return
-    endedBy = why
+    endedBy = reason
     signalGroup(child, 'SIGTERM')
-    after(request.killGraceMs ?? DEFAULT_KILL_GRACE_MS, () => {
+    schedule(request.killGraceMs ?? DEFAULT_KILL_GRACE_MS, () => {
       signalGroup(child, 'SIGKILL')
-      after(request.reapMs ?? DEFAULT_REAP_TIMEOUT_MS, () => finish(exit ?? { kind: 'unkillable' }))
+      schedule(request.reapTimeoutMs ?? DEFAULT_REAP_TIMEOUT_MS, () => finish(exit ?? { kind: 'unkillable' }))
     })
   }
   const onAbort = () => stop('abort')
@@ -133,7 +133,7 @@ function supervise(
   child.on('exit', (exitCode, signal) => {
     exit = signal === null ? { kind: 'exited', exitCode: exitCode ?? 0 } : { kind: 'signalled', signal }
     if (endedBy !== undefined) signalGroup(child, 'SIGKILL')
-    after(PIPE_DRAIN_MS, () => {
+    schedule(PIPE_DRAIN_MS, () => {
       signalGroup(child, 'SIGKILL')
       finish(exit as ChildTermination)
     })
@@ -145,15 +145,15 @@ function supervise(
   child.stdin?.on('error', ignore)
   child.stdin?.end(request.stdin)
   request.signal?.addEventListener('abort', onAbort, { once: true })
-  after(request.timeoutMs, () => stop('timeout'))
+  schedule(request.timeoutMs, () => stop('timeout'))
 }
 
-function childEnvironment(added: Readonly<Record<string, string>> = {}): NodeJS.ProcessEnv {
+function childEnvironment(extraEnv: Readonly<Record<string, string>> = {}): NodeJS.ProcessEnv {
   const env: NodeJS.ProcessEnv = { LC_ALL: 'C' }
   for (const name of INHERITED_VARIABLES) {
     if (process.env[name] !== undefined) env[name] = process.env[name]
   }
-  return { ...env, ...added }
+  return { ...env, ...extraEnv }
 }
 
 function signalGroup(child: ChildProcess, signal: NodeJS.Signals): void {
@@ -165,8 +165,8 @@ function signalGroup(child: ChildProcess, signal: NodeJS.Signals): void {
   }
 }
 
-function notStartedOutcome(request: ChildRequest, given: string, startedMs: number): ChildOutcome {
-  const code = given === 'EACCES' && isMissingFromPath(request) ? 'ENOENT' : given
+function notStartedOutcome(request: ChildRequest, originalCode: string, startedMs: number): ChildOutcome {
+  const code = originalCode === 'EACCES' && isMissingFromPath(request) ? 'ENOENT' : originalCode
   return {
     end: { kind: 'not-started', code, sentence: notStartedMessage(request.command, code) },
     stdout: '',
@@ -179,7 +179,7 @@ function notStartedOutcome(request: ChildRequest, given: string, startedMs: numb
 }
 
 function isMissingFromPath({ command, env }: ChildRequest): boolean {
-  return !command.includes('/') && !inPath(command, childEnvironment(env).PATH ?? '')
+  return !command.includes('/') && !isProgramInPath(command, childEnvironment(env).PATH ?? '')
 }
 
 function notStartedMessage(command: string, code: string): string {
@@ -210,12 +210,12 @@ class BoundedTextBuffer {
   }
 
   add(chunk: Buffer): void {
-    const room = this.#maxBytes - this.#bytes
-    if (chunk.length > room) this.truncated = true
-    if (room <= 0) return
-    const kept = chunk.length > room ? chunk.subarray(0, room) : chunk
-    this.#chunks.push(kept)
-    this.#bytes += kept.length
+    const remainingBytes = this.#maxBytes - this.#bytes
+    if (chunk.length > remainingBytes) this.truncated = true
+    if (remainingBytes <= 0) return
+    const slice = chunk.length > remainingBytes ? chunk.subarray(0, remainingBytes) : chunk
+    this.#chunks.push(slice)
+    this.#bytes += slice.length
   }
 
   /** Decodes all collected bytes as UTF-8 at once, so that characters split across chunks stay intact. */

@@ -1,7 +1,7 @@
 import { fork } from 'node:child_process'
 import { writeFileSync } from 'node:fs'
 import { constants, setPriority } from 'node:os'
-import { durationText } from '../../core/phrase.ts'
+import { formatDurationText } from '../../core/format.ts'
 import type { Result } from '../../core/result.ts'
 
 export type SubprocessLimits = { readonly timeoutMs: number; readonly heapMib: number; readonly signal: AbortSignal }
@@ -13,31 +13,31 @@ export type SubprocessLimits = { readonly timeoutMs: number; readonly heapMib: n
  */
 export function runInSubprocess<Answer>(
   program: URL,
-  question: object,
-  bounds: SubprocessLimits,
+  request: object,
+  limits: SubprocessLimits,
 ): Promise<Result<{ answer: Answer }>> {
   const { promise, resolve } = Promise.withResolvers<Result<{ answer: Answer }>>()
   const fail = (sentence: string) => resolve({ ok: false, sentence })
   const child = fork(program, {
-    execArgv: ['--disable-warning=ExperimentalWarning', `--max-old-space-size=${bounds.heapMib}`],
+    execArgv: ['--disable-warning=ExperimentalWarning', `--max-old-space-size=${limits.heapMib}`],
     serialization: 'advanced',
     stdio: ['ignore', 'ignore', 'ignore', 'ipc'],
-    signal: bounds.signal,
+    signal: limits.signal,
     killSignal: 'SIGKILL',
   })
-  const late = setTimeout(() => fail(`took longer than ${durationText(bounds.timeoutMs)}`), bounds.timeoutMs)
+  const timer = setTimeout(() => fail(`took longer than ${formatDurationText(limits.timeoutMs)}`), limits.timeoutMs)
   child.on('message', (answer) => resolve({ ok: true, answer: answer as Answer }))
   child.on('error', ({ message }) => fail(`could not be run (${message})`))
-  child.on('close', () => fail(`failed or used more than ${bounds.heapMib} MiB of memory`))
-  child.on('spawn', () => child.send(question))
+  child.on('close', () => fail(`failed or used more than ${limits.heapMib} MiB of memory`))
+  child.on('spawn', () => child.send(request))
   return promise.finally(() => {
-    clearTimeout(late)
+    clearTimeout(timer)
     child.kill('SIGKILL')
   })
 }
 
 /** Runs in the subprocess and handles the request from the parent process. */
-export function serveParentRequest<Question>(answer: (question: Question) => unknown): void {
+export function serveParentRequest<Question>(handler: (request: Question) => unknown): void {
   try {
     setPriority(constants.priority.PRIORITY_BELOW_NORMAL)
     writeFileSync('/proc/self/oom_score_adj', '900')
@@ -45,5 +45,5 @@ export function serveParentRequest<Question>(answer: (question: Question) => unk
     // Lowering the CPU priority and raising the OOM score are best effort, because not every system allows them.
   }
   process.on('disconnect', () => process.exit())
-  process.on('message', async (question: Question) => process.send?.(await answer(question)))
+  process.on('message', async (request: Question) => process.send?.(await handler(request)))
 }

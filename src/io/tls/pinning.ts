@@ -4,7 +4,7 @@ import type { SecureContext, TLSSocket } from 'node:tls'
 import { z } from 'zod'
 import type { Result } from '../../core/result.ts'
 
-const FINGERPRINT = /^[0-9a-f]{2}(?::?[0-9a-f]{2}){31}$/i
+const FINGERPRINT_PATTERN = /^[0-9a-f]{2}(?::?[0-9a-f]{2}){31}$/i
 
 /** Returns the schema of the `tls` setting, which specifies how a server's certificate is verified. */
 export const tlsSchema = () =>
@@ -16,7 +16,7 @@ export const tlsSchema = () =>
         z.strictObject({
           fingerprint: z
             .string()
-            .regex(FINGERPRINT, 'expected a SHA-256 fingerprint (32 bytes in hex), such as AB:CD:...'),
+            .regex(FINGERPRINT_PATTERN, 'expected a SHA-256 fingerprint (32 bytes in hex), such as AB:CD:...'),
         }),
       ],
       { error: 'tls must be { verify: false }, { ca: PATH } or { fingerprint: SHA-256 of the certificate }' },
@@ -55,17 +55,17 @@ export function loadPin(settings: TlsSettings): LoadPinResult {
   // The list of authorities is empty, because the system's hundred or more would use memory and are not needed here.
   contextWithoutCa ??= createContextWithCa([])
   if (!('fingerprint' in settings)) return { ok: true, pin: { context: contextWithoutCa, refusal: () => undefined } }
-  const wanted = normalizeFingerprint(settings.fingerprint)
+  const expected = normalizeFingerprint(settings.fingerprint)
   return {
     ok: true,
     pin: {
       context: contextWithoutCa,
       refusal: (socket) => {
-        const got = socket.getPeerX509Certificate()?.fingerprint256
-        if (got === undefined) return 'the server presented no certificate, but a fingerprint is pinned'
-        return normalizeFingerprint(got) === wanted
+        const actual = socket.getPeerX509Certificate()?.fingerprint256
+        if (actual === undefined) return 'the server presented no certificate, but a fingerprint is pinned'
+        return normalizeFingerprint(actual) === expected
           ? undefined
-          : `the server’s certificate does not match the pinned fingerprint (got ${got})`
+          : `the server’s certificate does not match the pinned fingerprint (got ${actual})`
       },
     },
   }

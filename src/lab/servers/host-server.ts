@@ -18,7 +18,7 @@ export type HostServer = {
 export type ApiRequestHandler = (
   request: IncomingMessage,
   response: ServerResponse,
-  answers: () => boolean,
+  isResponding: () => boolean,
 ) => Promise<void>
 
 export async function serveHost(
@@ -28,12 +28,12 @@ export async function serveHost(
   serveApi?: ApiRequestHandler,
   cert = LAB_CERTIFICATE,
 ): Promise<HostServer> {
-  const web = createServer({ key: LAB_KEY, cert, requestTimeout: 0, headersTimeout: 0 })
+  const webServer = createServer({ key: LAB_KEY, cert, requestTimeout: 0, headersTimeout: 0 })
   // Idle connections are never closed, because a hung host would not close them either.
-  web.keepAliveTimeout = 0
-  web.on('clientError', (_error, socket) => socket.destroy())
-  const https = await Listener.open(address, ports.https, (socket) => web.emit('connection', socket))
-  web.on('request', (request, response) => {
+  webServer.keepAliveTimeout = 0
+  webServer.on('clientError', (_error, socket) => socket.destroy())
+  const https = await Listener.open(address, ports.https, (socket) => webServer.emit('connection', socket))
+  webServer.on('request', (request, response) => {
     if (!https.isResponding()) return
     if (serveApi !== undefined && request.url?.startsWith('/api2/') === true) {
       void serveApi(request, response, () => https.isResponding()).catch(() => response.destroy())

@@ -3,11 +3,11 @@ import { connect } from 'node:net'
 import { setTimeout } from 'node:timers/promises'
 import { connect as tlsConnect } from 'node:tls'
 import { afterEach, expect, test } from 'vitest'
-import { claimNetwork, FREE_PORTS } from '../testing/network.ts'
+import { FREE_PORTS, reserveSubnet } from '../testing/network.ts'
 import { homeLab } from '../world/index.ts'
 import { LAB_CERTIFICATE, type Lab, type LabHostState, type LabOptions, SSH_BANNER, startLab } from './index.ts'
 
-const NETWORK = await claimNetwork()
+const NETWORK = await reserveSubnet()
 const WAIT_MS = 400
 
 const cleanup: (() => unknown)[] = []
@@ -137,7 +137,7 @@ test('a host boots in lab time, which runs faster than real time', async () => {
   expect(await lab.until((state) => state.hosts[0]!.state === 'up', 5000)).toBe(true)
   await lab.settled()
   expect(await ask('banner', hostOf(lab))).toBe(SSH_BANNER)
-  expect(lab.state().cuts).toMatchObject([{ host: 'pve1', by: 'person', byOutlet: 'strip/0', hostWas: 'up' }])
+  expect(lab.state().cuts).toMatchObject([{ host: 'pve1', by: 'person', byOutlet: 'strip/0', previousHostState: 'up' }])
 })
 
 test('the lab reports an impossible action, and `until` times out', async () => {
@@ -162,7 +162,7 @@ test('the lab reports invalid options and ports in use, and closes everything', 
 test('if a strip cannot start, the lab stops the servers that had started', async () => {
   const spec = homeLab()
   const strips = [...spec.strips, { name: 'second', deviceId: 'B'.repeat(40) }]
-  const network = await claimNetwork()
+  const network = await reserveSubnet()
   const before = readdirSync('/proc/self/fd').length
   const first = await start({ network })
   const { klap } = first.strip('strip').ports

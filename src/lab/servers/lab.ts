@@ -1,7 +1,7 @@
 import {
   type Action,
-  act,
   advanceTo,
+  applyLabAction,
   type Host,
   type LabActionResult,
   nextDueMs,
@@ -10,7 +10,7 @@ import {
 } from '../world/index.ts'
 import type { StripServer } from './kasa/strip-server.ts'
 import type { LabClock } from './lab-clock.ts'
-import { LabError } from './lab-fault.ts'
+import { LabError } from './lab-error.ts'
 import type { Listener, ListenerMode } from './listener.ts'
 import type { PbsServer } from './pbs/pbs-server.ts'
 import type { PveApi } from './pve/pve-api.ts'
@@ -55,17 +55,17 @@ export class Lab {
   /** Runs all simulated events that are due. */
   catchUp(): void {
     if (this.#stopped) return
-    const happened = advanceTo(this.world, Math.max(this.world.nowMs, this.#clock.nowMs()))
-    if (happened > 0) this.changed()
+    const eventCount = advanceTo(this.world, Math.max(this.world.nowMs, this.#clock.nowMs()))
+    if (eventCount > 0) this.changed()
   }
 
   /** Updates the sockets and sets a timer for the next event. Call this after every change to the simulated world. */
   changed(): void {
     if (this.#stopped) return
-    const work = Promise.all([...this.#syncSockets()]).then(() => {})
+    const socketSync = Promise.all([...this.#syncSockets()]).then(() => {})
     this.#pendingSync = Promise.all([
       this.#pendingSync,
-      work.catch((error: unknown) => this.#recordSyncError(error)),
+      socketSync.catch((error: unknown) => this.#recordSyncError(error)),
     ]).then(() => {})
     this.#scheduleNextEvent()
     for (const watcher of this.#watchers) watcher()
@@ -74,7 +74,7 @@ export class Lab {
   /** Applies an action and resolves when the sockets reflect it. Throws `LabError` if they cannot be updated. */
   async act(action: Action): Promise<LabActionResult> {
     this.catchUp()
-    const result = act(this.world, action)
+    const result = applyLabAction(this.world, action)
     if (result.ok) this.changed()
     await this.settled()
     return result
@@ -83,8 +83,8 @@ export class Lab {
   /** Resolves when all sockets match the simulated world. */
   async settled(): Promise<void> {
     await this.#pendingSync
-    const fault = this.#syncErrors.shift()
-    if (fault !== undefined) throw fault
+    const syncError = this.#syncErrors.shift()
+    if (syncError !== undefined) throw syncError
   }
 
   state(): LabState {
@@ -114,23 +114,23 @@ export class Lab {
   }
 
   /**
-   * Resolves to true as soon as the condition holds, or to false if `withinRealMs` of real time passes or the lab stops
+   * Resolves to true as soon as the condition holds, or to false if `realTimeoutMs` of real time passes or the lab stops
    * first. The condition is checked after each action, request and scheduled event, not continuously.
    */
-  async until(isSo: (state: LabState) => boolean, withinRealMs: number): Promise<boolean> {
-    if (isSo(this.state())) return true
+  async until(predicate: (state: LabState) => boolean, realTimeoutMs: number): Promise<boolean> {
+    if (predicate(this.state())) return true
     return new Promise((resolve) => {
-      const finish = (so: boolean) => {
+      const finish = (isMet: boolean) => {
         clearTimeout(deadline)
-        this.#watchers.delete(look)
-        resolve(so)
+        this.#watchers.delete(checkCondition)
+        resolve(isMet)
       }
-      const look = () => {
+      const checkCondition = () => {
         if (this.#stopped) finish(false)
-        else if (isSo(describeLab(this.world, this.#servers, this.#clock.scale))) finish(true)
+        else if (predicate(describeLab(this.world, this.#servers, this.#clock.scale))) finish(true)
       }
-      const deadline = setTimeout(() => finish(isSo(this.state())), withinRealMs)
-      this.#watchers.add(look)
+      const deadline = setTimeout(() => finish(predicate(this.state())), realTimeoutMs)
+      this.#watchers.add(checkCondition)
     })
   }
 
@@ -196,7 +196,7 @@ export class Lab {
  * Returns how a host's ports behave in its current state. No ports are open while the firmware or kernel is booting.
  */
 function listenerModeForHost(world: World, host: Host): ListenerMode {
-  if (world.watcherIsolated || host.netCut) return 'silent'
+  if (world.isWatchdogIsolated || host.isNetworkDown) return 'silent'
   if (host.state === 'up') return 'answering'
   return host.state === 'wedged' ? 'accepting' : 'silent'
 }

@@ -1,7 +1,7 @@
 import { createServer, type Server, type Socket } from 'node:net'
 import { setTimeout } from 'node:timers/promises'
-import { LabError } from './lab-fault.ts'
-import { type Blackhole, blackholePort, LISTEN_BACKLOG } from './silence.ts'
+import { type Blackhole, blackholePort, LISTEN_BACKLOG } from './blackhole.ts'
+import { LabError } from './lab-error.ts'
 
 /**
  * How a port behaves.
@@ -27,18 +27,18 @@ export class Listener {
   readonly #sockets = new Set<Socket>()
   readonly #onConnection: (socket: Socket) => void
 
-  private constructor(address: string, port: number, serve: (socket: Socket) => void) {
+  private constructor(address: string, port: number, onConnection: (socket: Socket) => void) {
     this.address = address
     this.#port = port
-    this.#onConnection = serve
+    this.#onConnection = onConnection
   }
 
   /**
    * Starts listening. Port 0 picks a free port, which is kept across mode changes. Throws `LabError` if it cannot
    * listen.
    */
-  static async open(address: string, port: number, serve: (socket: Socket) => void): Promise<Listener> {
-    const listener = new Listener(address, port, serve)
+  static async open(address: string, port: number, onConnection: (socket: Socket) => void): Promise<Listener> {
+    const listener = new Listener(address, port, onConnection)
     await listener.#listen(1)
     return listener
   }
@@ -60,12 +60,12 @@ export class Listener {
    */
   set(mode: ListenerMode): Promise<void> {
     if (mode !== this.#mode) {
-      const before = this.#mode
+      const previousMode = this.#mode
       this.#mode = mode
-      const work = this.#pendingModeChange.then(() => this.#applyModeChange(before, mode))
+      const modeChange = this.#pendingModeChange.then(() => this.#applyModeChange(previousMode, mode))
       // A failed mode change is reported to its caller, and must not block the changes that are queued after it.
-      this.#pendingModeChange = work.catch(() => {})
-      return work
+      this.#pendingModeChange = modeChange.catch(() => {})
+      return modeChange
     }
     return this.#pendingModeChange
   }
@@ -74,10 +74,10 @@ export class Listener {
     await this.set('closed')
   }
 
-  async #applyModeChange(before: ListenerMode, mode: ListenerMode): Promise<void> {
+  async #applyModeChange(previousMode: ListenerMode, mode: ListenerMode): Promise<void> {
     // Connections to a dead machine stay open without any response. They are reset when the machine comes back or when
     // the simulated server process exits.
-    if (mode !== 'silent' && !(before === 'answering' && mode === 'accepting')) this.#resetConnections()
+    if (mode !== 'silent' && !(previousMode === 'answering' && mode === 'accepting')) this.#resetConnections()
     if (mode === 'silent') {
       if (this.#blackhole !== undefined) return
       const server = this.#server ?? (await this.#listen(MAX_LISTEN_ATTEMPTS))
@@ -96,21 +96,21 @@ export class Listener {
     }
   }
 
-  async #listen(tries: number): Promise<Server> {
+  async #listen(maxAttempts: number): Promise<Server> {
     for (let attempt = 1; ; attempt += 1) {
       const server = createServer((socket) => this.#accept(socket))
       const error = await listenOnce(server, this.address, this.#port)
       if (error === undefined) {
         server.on('error', () => {})
         this.#server = server
-        const bound = server.address()
-        if (bound !== null && typeof bound === 'object') this.#port = bound.port
+        const boundAddress = server.address()
+        if (boundAddress !== null && typeof boundAddress === 'object') this.#port = boundAddress.port
         return server
       }
       const inUse = error.code === 'EADDRINUSE'
-      if (!inUse || attempt >= tries) {
-        const sentence = `the lab cannot listen on ${this.address}:${this.#port} (${error.code ?? error.message})`
-        throw new LabError(inUse ? 'address-in-use' : 'cannot-listen', sentence)
+      if (!inUse || attempt >= maxAttempts) {
+        const message = `the lab cannot listen on ${this.address}:${this.#port} (${error.code ?? error.message})`
+        throw new LabError(inUse ? 'address-in-use' : 'cannot-listen', message)
       }
       await setTimeout(LISTEN_RETRY_MS)
     }

@@ -2,7 +2,7 @@ import type { WorldSpec } from '../world/index.ts'
 import type { KasaModel } from './kasa/models.ts'
 import type { Transport } from './kasa/strip-server.ts'
 import type { Credentials } from './kasa/transports/klap-cipher.ts'
-import { LabError } from './lab-fault.ts'
+import { LabError } from './lab-error.ts'
 import type { PveOptions } from './pve/options.ts'
 import type { Login, SwitchEnvironment, SwitchServer } from './switches/switch-server.ts'
 
@@ -65,28 +65,29 @@ export type LabOptions = {
   readonly realMs?: () => number
 }
 
-const FIRST_HOST_NUMBER = { gateway: 1, nas: 10, pbs: 11, host: 105, strip: 205, upsd: 251 }
+const FIRST_ADDRESS_SUFFIX = { gateway: 1, nas: 10, pbs: 11, host: 105, strip: 205, upsd: 251 }
 
 /** Assigns a loopback address to each host and strip, to the gateway and to upsd. */
 export function assignAddresses(
   options: Pick<LabOptions, 'spec' | 'network' | 'addresses' | 'backupServerPort'>,
 ): Record<string, string> {
-  const { spec, network = '127.77.0', addresses: given = {} } = options
+  const { spec, network = '127.77.0', addresses: fixedAddresses = {} } = options
   if (!/^127\.\d{1,3}\.\d{1,3}$/.test(network)) {
     throw new LabError('bad-options', `the lab's network must be a loopback prefix such as 127.77.0, not ${network}`)
   }
   if (spec.hosts.length > 90 || spec.strips.length > 45) {
     throw new LabError('bad-options', 'the lab supports at most 90 hosts and 45 strips')
   }
-  const addresses: Record<string, string> = { gateway: `${network}.${FIRST_HOST_NUMBER.gateway}` }
-  let host = FIRST_HOST_NUMBER.host
-  for (const { name } of spec.hosts) addresses[name] = `${network}.${name === 'nas' ? FIRST_HOST_NUMBER.nas : host++}`
+  const addresses: Record<string, string> = { gateway: `${network}.${FIRST_ADDRESS_SUFFIX.gateway}` }
+  let nextHostSuffix = FIRST_ADDRESS_SUFFIX.host
+  for (const { name } of spec.hosts)
+    addresses[name] = `${network}.${name === 'nas' ? FIRST_ADDRESS_SUFFIX.nas : nextHostSuffix++}`
   spec.strips.forEach(({ name }, index) => {
-    addresses[name] = `${network}.${FIRST_HOST_NUMBER.strip + index}`
+    addresses[name] = `${network}.${FIRST_ADDRESS_SUFFIX.strip + index}`
   })
-  if ((spec.upses ?? []).length > 0) addresses.upsd = `${network}.${FIRST_HOST_NUMBER.upsd}`
-  if (options.backupServerPort !== undefined) addresses.pbs = `${network}.${FIRST_HOST_NUMBER.pbs}`
-  Object.assign(addresses, given)
+  if ((spec.upses ?? []).length > 0) addresses.upsd = `${network}.${FIRST_ADDRESS_SUFFIX.upsd}`
+  if (options.backupServerPort !== undefined) addresses.pbs = `${network}.${FIRST_ADDRESS_SUFFIX.pbs}`
+  Object.assign(addresses, fixedAddresses)
   for (const address of Object.values(addresses)) {
     if (!address.startsWith('127.'))
       throw new LabError('bad-options', `the lab uses only loopback addresses, not ${address}`)

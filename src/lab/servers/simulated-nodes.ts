@@ -1,13 +1,13 @@
 import type { Result } from '../../core/result.ts'
 import type { ShellFailure } from '../../ports/node-shell.ts'
 import type { NodeAccess, WritableShell, WritableUpdater } from '../../ports/write-access.ts'
+import type { Action, ClusterNode } from '../world/index.ts'
 import {
   isNodeReachable,
   KERNEL_PACKAGE,
   SECURITY_UPDATE_PACKAGE,
   SimulatedPackageSystem,
-} from '../world/host-inside.ts'
-import type { Action, ClusterNode } from '../world/index.ts'
+} from '../world/package-system.ts'
 import { WatchdogMux } from '../world/watchdog-mux.ts'
 import type { Lab } from './lab.ts'
 
@@ -29,7 +29,7 @@ export class SimulatedNodes implements NodeAccess {
 
   constructor(lab: Lab) {
     this.#lab = lab
-    const around = {
+    const labHandle = {
       get nowMs() {
         return lab.nowMs()
       },
@@ -39,10 +39,12 @@ export class SimulatedNodes implements NodeAccess {
     }
     this.#nodes = lab.world.clusters.flatMap((cluster) =>
       cluster.nodes.map((node) => {
-        const inside = new SimulatedPackageSystem(around, node)
+        const inside = new SimulatedPackageSystem(labHandle, node)
         Object.assign(inside, { runningKernel: node.runningKernel, installedKernel: node.runningKernel, packages: [] })
-        inside.serves = cluster.storages.filter(({ servedBy }) => servedBy === node.host.name).map(({ name }) => name)
-        return { cluster: cluster.name, node, inside, mux: new WatchdogMux(around, cluster, node) }
+        inside.servedStorages = cluster.storages
+          .filter(({ servedBy }) => servedBy === node.host.name)
+          .map(({ name }) => name)
+        return { cluster: cluster.name, node, inside, mux: new WatchdogMux(labHandle, cluster, node) }
       }),
     )
     this.publishUpdates()
@@ -52,9 +54,9 @@ export class SimulatedNodes implements NodeAccess {
   /** Makes a new kernel and a new security update available on every node. */
   publishUpdates(): { readonly ok: boolean; readonly sentence: string } {
     this.#syncNodes()
-    const busy = this.#nodes.find(({ inside }) => inside.dpkg !== undefined)
-    if (busy !== undefined) {
-      return { ok: false, sentence: `${busy.node.name} is installing updates. Try again when it has finished.` }
+    const busyNode = this.#nodes.find(({ inside }) => inside.dpkg !== undefined)
+    if (busyNode !== undefined) {
+      return { ok: false, sentence: `${busyNode.node.name} is installing updates. Try again when it has finished.` }
     }
     this.#releaseCount += 1
     const kernel = `6.14.11-${4 + this.#releaseCount}`
@@ -85,30 +87,31 @@ export class SimulatedNodes implements NodeAccess {
     return {
       cluster,
       reaches: (node) => this.#findNode(cluster, node) !== undefined,
-      look: async (node) => this.#runOnNode(cluster, node, ({ mux }) => ({ ok: true, facts: mux.facts() })),
+      inspect: async (node) => this.#runOnNode(cluster, node, ({ mux }) => ({ ok: true, facts: mux.facts() })),
       act: async (node, act) => this.#runOnNode(cluster, node, ({ mux }) => mux.act(act)),
     }
   }
 
   #findNode(cluster: string, name: string): SimulatedNode | undefined {
-    return this.#nodes.find((each) => each.cluster === cluster && each.node.name === name)
+    return this.#nodes.find((entry) => entry.cluster === cluster && entry.node.name === name)
   }
 
   #runOnNode<Value>(
     cluster: string,
     name: string,
-    work: (found: SimulatedNode) => Result<Value>,
+    command: (found: SimulatedNode) => Result<Value>,
   ): Result<Value, ShellFailure> {
-    const failed = (code: ShellFailure['code'], sentence: string): ShellFailure => {
-      return { ok: false, code, sentence, mayHaveHappened: false }
+    const shellFailure = (code: ShellFailure['code'], sentence: string): ShellFailure => {
+      return { ok: false, code, sentence, mayHaveRun: false }
     }
     this.#lab.catchUp()
     const found = this.#findNode(cluster, name)
-    if (found === undefined) return failed('not-configured', `${name} is not a node of cluster ${cluster} in the lab.`)
-    if (!isNodeReachable(found.node)) return failed('unreachable', `${name} cannot be reached by SSH.`)
-    const result = work(found)
+    if (found === undefined)
+      return shellFailure('not-configured', `${name} is not a node of cluster ${cluster} in the lab.`)
+    if (!isNodeReachable(found.node)) return shellFailure('unreachable', `${name} cannot be reached by SSH.`)
+    const result = command(found)
     this.#syncNodes()
-    return result.ok ? result : failed('refused', result.sentence)
+    return result.ok ? result : shellFailure('refused', result.sentence)
   }
 
   /**

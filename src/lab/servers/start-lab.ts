@@ -4,12 +4,12 @@ import type { DeviceEnvironment } from './kasa/device.ts'
 import { StripServer } from './kasa/strip-server.ts'
 import { Lab } from './lab.ts'
 import { LabClock } from './lab-clock.ts'
-import { LabError } from './lab-fault.ts'
+import { LabError } from './lab-error.ts'
 import { Listener } from './listener.ts'
 import { assignAddresses, DEFAULT_LAB_PORTS, LAB_CREDENTIALS, type LabOptions, type LabPorts } from './options.ts'
-import { openBackupServer } from './pbs/in-lab.ts'
+import { openBackupServer } from './pbs/lab-setup.ts'
+import { NodeWallClock } from './pve/node-wall-clock.ts'
 import { PveApi } from './pve/pve-api.ts'
-import { NodeWallClock } from './pve/wall.ts'
 import type { SwitchServer } from './switches/switch-server.ts'
 import { UpsdServer } from './upsd/upsd-server.ts'
 
@@ -26,36 +26,37 @@ export async function startLab(options: LabOptions): Promise<Lab> {
   const addresses = assignAddresses(options)
   const ports = { ...DEFAULT_LAB_PORTS, ...options.ports }
   // Each cluster node uses the address of its host.
-  for (const { nodes } of world.clusters) for (const node of nodes) node.address = addressOf(addresses, node.name)
+  for (const { nodes } of world.clusters) for (const node of nodes) node.address = requireAddress(addresses, node.name)
   const opened: { stop(): Promise<void> }[] = []
   try {
-    const gateway = await openGateway(addressOf(addresses, 'gateway'), ports.gateway)
+    const gateway = await openGateway(requireAddress(addresses, 'gateway'), ports.gateway)
     opened.push(gateway)
     const hosts = new Map<string, HostServer>()
     const strips = new Map<string, StripServer>()
     const switches = new Map<string, SwitchServer>()
     const clock = new LabClock(timeScale, world.nowMs, realMs)
     const { wallStartMs = Date.now, wallScale = timeScale } = options.proxmox ?? {}
-    const wall = new NodeWallClock(wallStartMs(), world.nowMs, wallScale)
-    const pve = createProxmoxApi(options, world, wall, () => lab)
-    const pbs = await openBackupServer(addresses.pbs, options.backupServerPort, wall, () => lab)
+    const wallClock = new NodeWallClock(wallStartMs(), world.nowMs, wallScale)
+    const pve = createProxmoxApi(options, world, wallClock, () => lab)
+    const pbs = await openBackupServer(addresses.pbs, options.backupServerPort, wallClock, () => lab)
     if (pbs !== undefined) opened.push(pbs)
     const upsd = await openUpsd(world, addresses, ports.upsd, () => lab)
     if (upsd !== undefined) opened.push(upsd)
     const lab: Lab = new Lab(world, clock, { hosts, strips, switches, gateway, pve, upsd, pbs })
     opened.push(lab)
     for (const { name } of world.hosts) {
-      const serveApi: ApiRequestHandler = (request, response, answers) => pve.serve(name, request, response, answers)
+      const serveApi: ApiRequestHandler = (request, response, isResponding) =>
+        pve.serve(name, request, response, isResponding)
       const isNode = findNode(world, name) !== undefined
-      const address = addressOf(addresses, name)
-      hosts.set(name, await serveHost(name, address, ports, isNode ? serveApi : undefined, pve.certificateOf(name)))
+      const address = requireAddress(addresses, name)
+      hosts.set(name, await serveHost(name, address, ports, isNode ? serveApi : undefined, pve.getCertificate(name)))
     }
     await openStrips({ world, addresses, ports, options, realMs, lab, strips, switches, opened })
     lab.changed()
     await lab.settled()
     return lab
   } catch (error) {
-    await Promise.all(opened.map((one) => one.stop()))
+    await Promise.all(opened.map((server) => server.stop()))
     throw error
   }
 }
@@ -71,20 +72,23 @@ async function openUpsd(
   lab: () => Lab,
 ): Promise<UpsdServer | undefined> {
   if (world.upses.length === 0) return undefined
-  const parts = { world, catchUp: () => lab().catchUp(), changed: () => lab().changed() }
-  return UpsdServer.open(addressOf(addresses, 'upsd'), port, parts)
+  const deps = { world, catchUp: () => lab().catchUp(), changed: () => lab().changed() }
+  return UpsdServer.open(requireAddress(addresses, 'upsd'), port, deps)
 }
 
 /**
  * Creates the emulated Proxmox API. The `lab` parameter is a getter, because the lab object is created after this call
  * but before the first request arrives.
  */
-function createProxmoxApi(options: LabOptions, world: World, wall: NodeWallClock, lab: () => Lab): PveApi {
-  const given = options.proxmox ?? {}
-  return new PveApi({ world, wall, catchUp: () => lab().catchUp(), changed: () => lab().changed() }, given)
+function createProxmoxApi(options: LabOptions, world: World, wallClock: NodeWallClock, lab: () => Lab): PveApi {
+  const proxmoxOptions = options.proxmox ?? {}
+  return new PveApi(
+    { world, wall: wallClock, catchUp: () => lab().catchUp(), changed: () => lab().changed() },
+    proxmoxOptions,
+  )
 }
 
-type StripSetup = {
+type OpenStripsOptions = {
   readonly world: World
   readonly addresses: Readonly<Record<string, string>>
   readonly ports: LabPorts
@@ -96,10 +100,10 @@ type StripSetup = {
   readonly opened: { stop(): Promise<void> }[]
 }
 
-async function openStrips(work: StripSetup): Promise<void> {
-  const { world, options, lab, realMs } = work
+async function openStrips(setup: OpenStripsOptions): Promise<void> {
+  const { world, options, lab, realMs } = setup
   const { random = Math.random, transport = 'klap-v2', credentials = LAB_CREDENTIALS } = options
-  const site: DeviceEnvironment = {
+  const environment: DeviceEnvironment = {
     world,
     realMs,
     randomBytes: (count) => Buffer.from(Array.from({ length: count }, () => Math.floor(random() * 256))),
@@ -107,21 +111,21 @@ async function openStrips(work: StripSetup): Promise<void> {
     changed: () => lab.changed(),
   }
   for (const strip of world.strips) {
-    const address = addressOf(work.addresses, strip.name)
+    const address = requireAddress(setup.addresses, strip.name)
     if (options.switchServer !== undefined) {
-      const server = new options.switchServer({ ...site, strip }, { ...credentials, username: 'admin' })
-      work.switches.set(strip.name, await server.listen(address, work.ports.klap))
+      const server = new options.switchServer({ ...environment, strip }, { ...credentials, username: 'admin' })
+      setup.switches.set(strip.name, await server.listen(address, setup.ports.klap))
       continue
     }
-    const server = await StripServer.open(strip, site, {
+    const server = await StripServer.open(strip, environment, {
       address,
-      ports: work.ports,
+      ports: setup.ports,
       model: options.kasaModel,
       transport,
       credentials,
     })
-    work.opened.push(server)
-    work.strips.set(strip.name, server)
+    setup.opened.push(server)
+    setup.strips.set(strip.name, server)
   }
 }
 
@@ -133,7 +137,7 @@ function openGateway(address: string, port: number): Promise<Listener> {
   return Listener.open(address, port, (socket) => socket.resume())
 }
 
-function addressOf(addresses: Readonly<Record<string, string>>, name: string): string {
+function requireAddress(addresses: Readonly<Record<string, string>>, name: string): string {
   const address = addresses[name]
   if (address === undefined) throw new LabError('bad-options', `there is no address for ${name}`)
   return address

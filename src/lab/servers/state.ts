@@ -1,6 +1,6 @@
 import {
+  buildNodeView,
   type Cluster,
-  clusterSeenBy,
   type HostState,
   hostWatts,
   isHostPowered,
@@ -24,7 +24,7 @@ export type LabHostState = {
   readonly state: HostState
   readonly forMs: number
   readonly hasPower: boolean
-  readonly netCut: boolean
+  readonly isNetworkDown: boolean
   readonly watts: number
   /** The outlets that power the host, each as `STRIP/OUTLET`. */
   readonly supplies: readonly string[]
@@ -77,7 +77,7 @@ export type LabState = {
   readonly nowMs: number
   readonly timeScale: number
   readonly mainsOn: boolean
-  readonly watcherIsolated: boolean
+  readonly isWatchdogIsolated: boolean
   readonly gateway: { readonly up: boolean; readonly address: string; readonly port: number }
   readonly hosts: readonly LabHostState[]
   readonly strips: readonly LabStripState[]
@@ -86,7 +86,7 @@ export type LabState = {
   /** The address of upsd, or undefined if the lab has no UPS. */
   readonly upsd?: { readonly address: string; readonly port: number }
   readonly cuts: readonly PowerCut[]
-  readonly switchings: readonly RelayChange[]
+  readonly relayChanges: readonly RelayChange[]
   readonly violations: readonly ProtocolViolation[]
   /** One entry, such as `pve1:/dev/sda`, for each time that an API request woke a sleeping disk. */
   readonly wokenDisks: readonly string[]
@@ -105,7 +105,7 @@ export function describeLab(world: World, servers: LabServers, timeScale: number
     nowMs: world.nowMs,
     timeScale,
     mainsOn: world.mainsOn,
-    watcherIsolated: world.watcherIsolated,
+    isWatchdogIsolated: world.isWatchdogIsolated,
     gateway: { up: simulateGatewayProbe(world).says === 'life', address, port },
     hosts: describeHosts(world, servers),
     strips: describeStrips(world, servers),
@@ -113,7 +113,7 @@ export function describeLab(world: World, servers: LabServers, timeScale: number
     upses: world.upses.map((ups) => readUps(world, ups)),
     ...(servers.upsd === undefined ? {} : { upsd: { address: servers.upsd.address, port: servers.upsd.port } }),
     cuts: [...world.cuts],
-    switchings: [...world.switchings],
+    relayChanges: [...world.relayChanges],
     violations: [...servers.strips.values()].flatMap((strip) => strip.violations()),
     wokenDisks: world.clusters
       .flatMap(({ nodes }) => nodes)
@@ -129,7 +129,7 @@ function describeCluster(world: World, cluster: Cluster): LabClusterState {
       name: node.name,
       running: node.running,
       quorate: node.quorate,
-      members: clusterSeenBy(world, cluster, node).members,
+      members: buildNodeView(world, cluster, node).members,
       haState: ha.nodeStates[node.name] ?? 'online',
       lrm: node.lrm.state,
     })),
@@ -144,13 +144,13 @@ function describeHosts(world: World, servers: LabServers): LabHostState[] {
   return world.hosts.flatMap((host) => {
     const server = servers.hosts.get(host.name)
     if (server === undefined) return []
-    const { name, cluster, state, netCut } = host
+    const { name, cluster, state, isNetworkDown } = host
     const { address, httpsPort, bannerPort } = server
     const supplies = host.supplies.map((outlet) => `${outlet.strip.name}/${outlet.index}`)
     const forMs = world.nowMs - host.sinceMs
     const hasPower = isHostPowered(world, host)
     const watts = hostWatts(host)
-    return [{ name, cluster, state, forMs, hasPower, netCut, watts, supplies, address, httpsPort, bannerPort }]
+    return [{ name, cluster, state, forMs, hasPower, isNetworkDown, watts, supplies, address, httpsPort, bannerPort }]
   })
 }
 

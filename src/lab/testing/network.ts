@@ -12,7 +12,7 @@ let subnetCounter = process.pid
  * Reserves a loopback /24 for the lifetime of this process, so that no other lab in any process uses the same subnet.
  * The search starts at 127.128, to stay clear of the lab's default subnet.
  */
-export async function claimNetwork(): Promise<string> {
+export async function reserveSubnet(): Promise<string> {
   for (;;) {
     subnetCounter += 1
     const network = `127.${128 + (Math.floor(subnetCounter / 256) % 127)}.${subnetCounter % 256}`

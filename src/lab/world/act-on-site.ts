@@ -1,4 +1,4 @@
-import { actionDone, type LabActionResult, type SiteAction } from './actions.ts'
+import { actionSucceeded, type LabActionResult, type SiteAction } from './actions.ts'
 import type { World } from './types.ts'
 import { hasMainsPower, scheduleBatteryEmpty, updateCharge } from './ups/battery.ts'
 import { propagatePower } from './ups/supply.ts'
@@ -8,12 +8,12 @@ export function actOnSite(world: World, action: SiteAction): LabActionResult {
     case 'gateway-down':
     case 'gateway-up':
       world.gatewayUp = action.kind === 'gateway-up'
-      return actionDone(`the gateway is ${world.gatewayUp ? 'up' : 'down'}`)
+      return actionSucceeded(`the gateway is ${world.gatewayUp ? 'up' : 'down'}`)
     case 'isolate-watcher':
     case 'rejoin-watcher':
-      world.watcherIsolated = action.kind === 'isolate-watcher'
-      return actionDone(
-        world.watcherIsolated ? 'the watchdog is cut off from the network' : 'the watchdog is back on the network',
+      world.isWatchdogIsolated = action.kind === 'isolate-watcher'
+      return actionSucceeded(
+        world.isWatchdogIsolated ? 'the watchdog is cut off from the network' : 'the watchdog is back on the network',
       )
     case 'mains-off':
     case 'mains-on':
@@ -31,5 +31,5 @@ function setMainsPower(world: World, on: boolean): LabActionResult {
     scheduleBatteryEmpty(world, ups)
   }
   propagatePower(world, 'mains')
-  return actionDone(`the mains are ${on ? 'on' : 'off'}`)
+  return actionSucceeded(`the mains are ${on ? 'on' : 'off'}`)
 }

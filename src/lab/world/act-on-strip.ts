@@ -1,4 +1,4 @@
-import { actionDone, actionRefused, type LabActionResult, type StripAction } from './actions.ts'
+import { actionRefused, actionSucceeded, type LabActionResult, type StripAction } from './actions.ts'
 import type { Strip } from './machines.ts'
 import { clearTimers, resetRelays, restartStrip, setRelay } from './strips.ts'
 import type { World } from './types.ts'
@@ -10,24 +10,24 @@ export function actOnStrip(world: World, strip: Strip, action: StripAction): Lab
       return actOnOutlet(world, strip, action)
     case 'strip-offline':
       strip.online = false
-      return actionDone(`${strip.name} is off the network; its outlets stay as they are`)
+      return actionSucceeded(`${strip.name} is off the network; its outlets stay as they are`)
     case 'strip-online':
       strip.online = true
-      return actionDone(`${strip.name} is on the network`)
+      return actionSucceeded(`${strip.name} is on the network`)
     case 'strip-reboot':
       if (!strip.powered) return actionRefused('not-possible-now', `${strip.name} has no power`)
       restartStrip(world, strip)
       resetRelays(world, strip, action.outlets, 'strip-reboot')
-      return actionDone(
+      return actionSucceeded(
         `${strip.name} restarts${action.outlets === 'last' ? '' : ` with its outlets ${action.outlets}`}`,
       )
     case 'set-timers':
       strip.hasTimers = action.supported
       if (!action.supported) for (const outlet of strip.outlets) clearTimers(outlet)
-      return actionDone(`${strip.name} has ${action.supported ? '' : 'no '}count-down timers`)
+      return actionSucceeded(`${strip.name} has ${action.supported ? '' : 'no '}count-down timers`)
     case 'swap-identity':
       strip.deviceId = action.deviceId
-      return actionDone(`another device answers at the address of ${strip.name}`)
+      return actionSucceeded(`another device answers at the address of ${strip.name}`)
   }
 }
 
@@ -41,9 +41,9 @@ function actOnOutlet(
   if (outlet === undefined) return actionRefused('no-such-outlet', `there is no outlet ${name} in the lab`)
   if (action.kind === 'rename-outlet') {
     outlet.alias = action.alias
-    return actionDone(`outlet ${name} is called ${action.alias}`)
+    return actionSucceeded(`outlet ${name} is called ${action.alias}`)
   }
   if (!strip.powered) return actionRefused('not-possible-now', `${strip.name} has no power`)
   setRelay(world, outlet, action.on, 'person')
-  return actionDone(`a person switched outlet ${name} ${action.on ? 'on' : 'off'}`)
+  return actionSucceeded(`a person switched outlet ${name} ${action.on ? 'on' : 'off'}`)
 }

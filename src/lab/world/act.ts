@@ -10,7 +10,7 @@ import type { World } from './types.ts'
 import { actOnUps } from './ups/act-on-ups.ts'
 
 /** Applies an action to the world immediately. An impossible action returns an error and changes nothing. */
-export function act(world: World, action: Action): LabActionResult {
+export function applyLabAction(world: World, action: Action): LabActionResult {
   const result = dispatchAction(world, action)
   for (const cluster of world.clusters) stepCluster(world, cluster)
   return result

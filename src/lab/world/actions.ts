@@ -97,7 +97,7 @@ export type ActionErrorCode =
 /** The result of an action. `sentence` describes what happened, or why the action was refused. */
 export type LabActionResult = Result<{ sentence: string }, CodedFailure<ActionErrorCode>>
 
-export const actionDone = (sentence: string): LabActionResult => ({ ok: true, sentence })
+export const actionSucceeded = (sentence: string): LabActionResult => ({ ok: true, sentence })
 export const actionRefused = (code: ActionErrorCode, sentence: string): LabActionResult => ({
   ok: false,
   code,

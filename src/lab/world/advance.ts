@@ -12,44 +12,44 @@ import { emptyBattery } from './ups/supply.ts'
  */
 export function advanceTo(world: World, nowMs: number): number {
   if (nowMs < world.nowMs) throw new RangeError(`the lab's time cannot go back from ${world.nowMs} to ${nowMs}`)
-  let happened = 0
+  let eventCount = 0
   for (;;) {
     const next = world.queue[0]
     if (next === undefined || next.atMs > nowMs) break
     world.queue.shift()
     world.nowMs = next.atMs
     runEvent(world, next.due)
-    happened += 1
+    eventCount += 1
   }
   world.nowMs = nowMs
-  return happened
+  return eventCount
 }
 
-function runEvent(world: World, due: ScheduledEvent): void {
-  switch (due.kind) {
+function runEvent(world: World, event: ScheduledEvent): void {
+  switch (event.kind) {
     case 'relay-lands':
-      setRelay(world, due.outlet, due.on, due.by)
+      setRelay(world, event.outlet, event.on, event.by)
       break
     case 'timer-fires':
-      fireTimer(world, due.outlet, due.timer)
+      fireTimer(world, event.outlet, event.timer)
       break
     case 'load-ends':
-      due.host.loadWatts = 0
-      updateHostMeters(world, due.host)
+      event.host.loadWatts = 0
+      updateHostMeters(world, event.host)
       break
     case 'strip-started':
-      if (due.strip.boots === due.boots) due.strip.rebooting = false
+      if (event.strip.boots === event.boots) event.strip.rebooting = false
       break
     case 'battery-empty':
-      if (due.ups.epoch === due.epoch) emptyBattery(world, due.ups)
+      if (event.ups.epoch === event.epoch) emptyBattery(world, event.ups)
       break
     case 'cluster-step':
       // Skip this event if the cluster's next step has since been rescheduled.
-      if (due.cluster.nextMs === due.atMs) stepCluster(world, due.cluster)
+      if (event.cluster.nextMs === event.atMs) stepCluster(world, event.cluster)
       break
     default:
       // Ignore events that were scheduled for an earlier state of the host.
-      if (due.host.epoch === due.epoch) runHostEvent(world, due.kind, due.host)
+      if (event.host.epoch === event.epoch) runHostEvent(world, event.kind, event.host)
   }
 }
 

@@ -1,5 +1,5 @@
 import { createCluster } from './cluster/create.ts'
-import { scheduleClusterSteps } from './cluster/touch.ts'
+import { scheduleClusterSteps } from './cluster/schedule.ts'
 import { isHostPowered } from './hosts.ts'
 import type { Host, Outlet, Strip } from './machines.ts'
 import { updateHostMeters, updateOutletMeter } from './meter.ts'
@@ -17,12 +17,12 @@ export function createWorld(spec: WorldSpec): World {
     clusters: [],
     gatewayUp: true,
     mainsOn: true,
-    watcherIsolated: false,
+    isWatchdogIsolated: false,
     queue: [],
     cuts: [],
-    switchings: [],
-    forgotten: 0,
-    timersArmed: 0,
+    relayChanges: [],
+    droppedRecordCount: 0,
+    armedTimerCount: 0,
   }
   for (const strip of spec.strips) world.strips.push(createStrip(world, strip))
   for (const ups of spec.upses ?? []) world.upses.push(createUps(world, ups))
@@ -39,7 +39,7 @@ function createStrip(world: World, spec: StripSpec): Strip {
     name: spec.name,
     deviceId: spec.deviceId,
     outlets: [],
-    afterPowerLoss: spec.afterPowerLoss ?? 'last',
+    powerRestorePolicy: spec.powerRestorePolicy ?? 'last',
     rebootMs: spec.rebootMs ?? 15_000,
     hasTimers: spec.hasTimers ?? true,
     online: true,
@@ -68,17 +68,17 @@ function createHost(world: World, spec: HostSpec): Host {
   const host: Host = {
     name: spec.name,
     cluster: spec.cluster ?? 'main',
-    supplies: spec.supplies.map((supply) => mustFindOutlet(world, supply.strip, supply.outlet)),
+    supplies: spec.supplies.map((supply) => requireOutlet(world, supply.strip, supply.outlet)),
     bootMs,
-    kernelMs: spec.kernelMs ?? Math.round((bootMs * 2) / 3),
+    kernelBootMs: spec.kernelBootMs ?? Math.round((bootMs * 2) / 3),
     shutdownMs: spec.shutdownMs ?? 20_000,
     watts: { ...DEFAULT_WATTS, ...spec.watts },
-    afterPowerLoss: spec.afterPowerLoss ?? 'on',
-    state: spec.begins ?? 'up',
+    powerRestorePolicy: spec.powerRestorePolicy ?? 'on',
+    state: spec.initialState ?? 'up',
     sinceMs: world.nowMs,
     powered: true,
-    ranWhenPowerWent: spec.begins !== 'standby',
-    netCut: false,
+    wasOnAtPowerLoss: spec.initialState !== 'standby',
+    isNetworkDown: false,
     failingBoots: 0,
     loadWatts: 0,
     bootAfterShutdown: false,
@@ -92,7 +92,7 @@ function createHost(world: World, spec: HostSpec): Host {
   return host
 }
 
-function mustFindOutlet(world: World, strip: string, index: number): Outlet {
+function requireOutlet(world: World, strip: string, index: number): Outlet {
   const outlet = world.strips.find((candidate) => candidate.name === strip)?.outlets[index]
   if (outlet === undefined) throw new RangeError(`the lab has no outlet ${strip}/${index}`)
   return outlet

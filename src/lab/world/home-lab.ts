@@ -5,7 +5,7 @@ import type { WorldSpec } from './spec.ts'
  * and pve4 uses outlet 5.
  */
 export function homeLab(): WorldSpec {
-  const on = (outlet: number) => [{ strip: 'strip', outlet }]
+  const outletSupply = (outlet: number) => [{ strip: 'strip', outlet }]
   return {
     strips: [
       {
@@ -15,11 +15,11 @@ export function homeLab(): WorldSpec {
       },
     ],
     hosts: [
-      { name: 'pve1', supplies: on(0) },
-      { name: 'pve2', supplies: on(1) },
-      { name: 'pve3', supplies: on(2) },
-      { name: 'pve4', supplies: on(5) },
-      { name: 'nas', cluster: 'storage', supplies: on(4), bootMs: 180_000 },
+      { name: 'pve1', supplies: outletSupply(0) },
+      { name: 'pve2', supplies: outletSupply(1) },
+      { name: 'pve3', supplies: outletSupply(2) },
+      { name: 'pve4', supplies: outletSupply(5) },
+      { name: 'nas', cluster: 'storage', supplies: outletSupply(4), bootMs: 180_000 },
     ],
   }
 }

@@ -1,8 +1,8 @@
-import { scheduleClusterSteps } from './cluster/touch.ts'
+import { scheduleClusterSteps } from './cluster/schedule.ts'
 import type { Host, HostState, Outlet, PowerChangeCause } from './machines.ts'
 import { updateHostMeters } from './meter.ts'
+import { recordPowerCut } from './power-log.ts'
 import { enqueue } from './queue.ts'
-import { recordPowerCut } from './record.ts'
 import type { World } from './types.ts'
 
 export function setHostState(world: World, host: Host, state: HostState): void {
@@ -67,15 +67,15 @@ function losePower(world: World, host: Host, by: PowerChangeCause, through?: Out
     atMs: world.nowMs,
     host: host.name,
     by,
-    hostWas: host.state,
+    previousHostState: host.state,
     byOutlet,
   })
-  host.ranWhenPowerWent = host.state !== 'standby'
+  host.wasOnAtPowerLoss = host.state !== 'standby'
   setHostState(world, host, 'off')
 }
 
 function regainPower(world: World, host: Host): void {
-  const starts = host.afterPowerLoss === 'on' || (host.afterPowerLoss === 'last' && host.ranWhenPowerWent)
-  if (starts) bootHost(world, host)
+  const shouldBoot = host.powerRestorePolicy === 'on' || (host.powerRestorePolicy === 'last' && host.wasOnAtPowerLoss)
+  if (shouldBoot) bootHost(world, host)
   else setHostState(world, host, 'standby')
 }

@@ -1,18 +1,18 @@
-export { act } from './act.ts'
+export { applyLabAction } from './act.ts'
 export { type Action, type ActionErrorCode, type LabActionResult, UPS_COMMANDS, type UpsCommand } from './actions.ts'
 export { advanceTo } from './advance.ts'
 export type { ClusterAction } from './cluster/cluster-actions.ts'
-export { homeCluster, homeLabWithCluster, homeLabWithUps } from './cluster/home-cluster.ts'
+export { homeClusterSpec, homeLabWithCluster, homeLabWithUps } from './cluster/home-cluster.ts'
 export type { BackupJobSpec, ClusterSpec, GuestSpec, NodeSpec, ProxmoxVersion, StorageSpec } from './cluster/spec.ts'
 export type { Cluster, Guest, Node as ClusterNode } from './cluster/types.ts'
-export { clusterSeenBy, findCluster, findGuest, findNode, type NodeView } from './cluster/view.ts'
+export { buildNodeView, findCluster, findGuest, findNode, type NodeView } from './cluster/view.ts'
 export { createWorld } from './create.ts'
 export { findHost, findOutlet, findStrip, hasPower } from './find.ts'
 export { homeLab } from './home-lab.ts'
 export { isHostPowered } from './hosts.ts'
-export { type SimulatedProbeKind, type SimulatedProbeResult, simulateGatewayProbe, simulateProbe } from './look.ts'
 export type { Host, HostState, Outlet, PowerChangeCause, Strip, Ups, UpsFault } from './machines.ts'
 export { hostWatts } from './meter.ts'
+export { type SimulatedProbeKind, type SimulatedProbeResult, simulateGatewayProbe, simulateProbe } from './probes.ts'
 export { nextDueMs } from './queue.ts'
 export {
   DEFAULT_WATTS,
@@ -28,7 +28,7 @@ export {
   clearTimers,
   isStripReachable,
   type OutletView,
-  type RelayDelivery,
+  type RelayCommandOptions,
   readOutlet,
   readOutlets,
   sendRelayCommand,

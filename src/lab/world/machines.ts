@@ -38,7 +38,7 @@ export type Outlet = {
 export type Strip = {
   readonly name: string
   readonly outlets: Outlet[]
-  readonly afterPowerLoss: 'on' | 'off' | 'last'
+  readonly powerRestorePolicy: 'on' | 'off' | 'last'
   readonly rebootMs: number
   deviceId: string
   hasTimers: boolean
@@ -56,15 +56,15 @@ export type Host = {
   readonly cluster: string
   readonly shutdownMs: number
   readonly watts: HostWatts
-  afterPowerLoss: PowerRestorePolicy
+  powerRestorePolicy: PowerRestorePolicy
   bootMs: number
-  kernelMs: number
+  kernelBootMs: number
   supplies: Outlet[]
   state: HostState
   sinceMs: number
   powered: boolean
-  ranWhenPowerWent: boolean
-  netCut: boolean
+  wasOnAtPowerLoss: boolean
+  isNetworkDown: boolean
   /** The number of upcoming boots that will hang. */
   failingBoots: number
   /** The watts that the running host draws in addition to its idle power. */
@@ -87,7 +87,7 @@ export type Ups = {
   readonly nominalWatts: number
   readonly baseWatts: number
   readonly chargingWatts: number
-  readonly lowPercent: number
+  readonly lowBatteryPercent: number
   /**
    * Whether the UPS's own circuit breaker is on. The UPS has mains power only if this breaker is on and the site has
    * mains power.
@@ -104,7 +104,7 @@ export type Ups = {
   fault: UpsFault
   /** NUT variables that the driver reports instead of the true values. */
   says: Readonly<Record<string, string>>
-  beeper: boolean
+  beeperEnabled: boolean
   testedAtMs?: number
   /** Incremented on each load change, which invalidates the scheduled `battery-empty` event. */
   epoch: number

@@ -1,11 +1,11 @@
 import type { Host, Outlet } from './machines.ts'
 import type { World } from './types.ts'
-import { updateUpsLoad, upsOfHost, upsOfStrip } from './ups/battery.ts'
+import { findHostUps, findStripUps, updateUpsLoad } from './ups/battery.ts'
 
 /** Updates the power and energy readings of the host's outlets. Call this after any change to the host. */
 export function updateHostMeters(world: World, host: Host): void {
   for (const outlet of host.supplies) updateOutletMeter(world, outlet)
-  if (host.supplies.length === 0) updateUpsLoad(world, upsOfHost(world, host), hostWatts)
+  if (host.supplies.length === 0) updateUpsLoad(world, findHostUps(world, host), hostWatts)
 }
 
 export function updateOutletMeter(world: World, outlet: Outlet): void {
@@ -13,9 +13,9 @@ export function updateOutletMeter(world: World, outlet: Outlet): void {
   outlet.meteredAtMs = world.nowMs
   outlet.watts = 0
   if (outlet.on && outlet.strip.powered) {
-    for (const host of outlet.hosts) outlet.watts += hostWatts(host) / poweredSupplyCount(host)
+    for (const host of outlet.hosts) outlet.watts += hostWatts(host) / countPoweredSupplies(host)
   }
-  updateUpsLoad(world, upsOfStrip(world, outlet.strip), hostWatts)
+  updateUpsLoad(world, findStripUps(world, outlet.strip), hostWatts)
 }
 
 /** Returns the host's total power draw across all of its supplies. */
@@ -34,8 +34,8 @@ export function hostWatts(host: Host): number {
   }
 }
 
-function poweredSupplyCount(host: Host): number {
-  let live = 0
-  for (const outlet of host.supplies) if (outlet.on && outlet.strip.powered) live += 1
-  return Math.max(1, live)
+function countPoweredSupplies(host: Host): number {
+  let count = 0
+  for (const outlet of host.supplies) if (outlet.on && outlet.strip.powered) count += 1
+  return Math.max(1, count)
 }

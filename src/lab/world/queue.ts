@@ -1,11 +1,11 @@
 import type { ScheduledEvent, World } from './types.ts'
 
 /** No lab comes close to this limit, so reaching it means that events are being scheduled in an endless loop. */
-const QUEUE_LIMIT = 10_000
+const MAX_QUEUED_EVENTS = 10_000
 
 /** Schedules an event at `atMs`, or now if that is in the past. Events with the same time keep their order. */
 export function enqueue(world: World, atMs: number, due: ScheduledEvent): void {
-  if (world.queue.length >= QUEUE_LIMIT) throw new RangeError("the lab's event queue is full")
+  if (world.queue.length >= MAX_QUEUED_EVENTS) throw new RangeError("the lab's event queue is full")
   const at = Math.max(atMs, world.nowMs)
   let index = world.queue.length
   while (index > 0 && (world.queue[index - 1]?.atMs ?? 0) > at) index -= 1

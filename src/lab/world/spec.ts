@@ -28,13 +28,13 @@ export type HostSpec = {
   /** The time from power-on until user space responds, by default 90 s. */
   readonly bootMs?: number
   /** The time from power-on until the kernel responds, by default two thirds of `bootMs`. */
-  readonly kernelMs?: number
+  readonly kernelBootMs?: number
   /** The duration of a clean shutdown, by default 20 s. */
   readonly shutdownMs?: number
   readonly watts?: Partial<HostWatts>
-  readonly afterPowerLoss?: PowerRestorePolicy
+  readonly powerRestorePolicy?: PowerRestorePolicy
   /** The initial state, by default `up`. A host without power always starts as `off`. */
-  readonly begins?: 'up' | 'hung' | 'wedged' | 'standby'
+  readonly initialState?: 'up' | 'hung' | 'wedged' | 'standby'
 }
 
 export type StripSpec = {
@@ -48,7 +48,7 @@ export type StripSpec = {
   /** The initial relay states. By default all are on. */
   readonly relays?: readonly boolean[]
   /** The state of the relays after power returns, by default `last`. */
-  readonly afterPowerLoss?: 'on' | 'off' | 'last'
+  readonly powerRestorePolicy?: 'on' | 'off' | 'last'
   /** The time from power-on until the strip responds, by default 15 s. */
   readonly rebootMs?: number
   /** Whether the firmware supports countdown timers. The default is true. */
@@ -72,7 +72,7 @@ export type UpsSpec = {
   /** The initial charge, by default 100 percent. */
   readonly chargePercent?: number
   /** On battery, the UPS reports a low battery at or below this charge. The default is 20 percent. */
-  readonly lowPercent?: number
+  readonly lowBatteryPercent?: number
 }
 
 export type WorldSpec = {

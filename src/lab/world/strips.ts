@@ -1,37 +1,37 @@
 import { updateHostPower } from './hosts.ts'
 import type { Outlet, PowerChangeCause, Strip } from './machines.ts'
 import { updateOutletMeter } from './meter.ts'
+import { recordRelayChange } from './power-log.ts'
 import { enqueue } from './queue.ts'
-import { recordRelayChange } from './record.ts'
 import type { World } from './types.ts'
 
 /**
  * Describes how a command reaches the relay. It is plain data so that property tests can generate and shrink it. By
- * default the command applies immediately. With `applies: false` the relay never switches, `landsAtMs` delays the
- * command, and `landsAgainAtMs` repeats it. Times are in simulated milliseconds.
+ * default the command applies immediately. With `applies: false` the relay never switches, `appliesAtMs` delays the
+ * command, and `repeatsAtMs` repeats it. Times are in simulated milliseconds.
  */
-export type RelayDelivery = {
+export type RelayCommandOptions = {
   readonly applies?: boolean
-  readonly landsAtMs?: number
-  readonly landsAgainAtMs?: number
+  readonly appliesAtMs?: number
+  readonly repeatsAtMs?: number
 }
 
 /** Reports whether the watchdog can currently reach the strip. */
 export function isStripReachable(world: World, strip: Strip): boolean {
-  return strip.online && strip.powered && !strip.rebooting && !world.watcherIsolated
+  return strip.online && strip.powered && !strip.rebooting && !world.isWatchdogIsolated
 }
 
 /**
  * Sends a command to one outlet. The caller must first check that the power strip is reachable. That is not checked
  * here, because a delayed command takes effect even if the strip has become unreachable in the meantime.
  */
-export function sendRelayCommand(world: World, outlet: Outlet, on: boolean, delivery: RelayDelivery = {}): void {
-  if (delivery.applies !== false) {
-    if (delivery.landsAtMs === undefined || delivery.landsAtMs <= world.nowMs) setRelay(world, outlet, on, 'command')
-    else enqueue(world, delivery.landsAtMs, { kind: 'relay-lands', outlet, on, by: 'command' })
+export function sendRelayCommand(world: World, outlet: Outlet, on: boolean, options: RelayCommandOptions = {}): void {
+  if (options.applies !== false) {
+    if (options.appliesAtMs === undefined || options.appliesAtMs <= world.nowMs) setRelay(world, outlet, on, 'command')
+    else enqueue(world, options.appliesAtMs, { kind: 'relay-lands', outlet, on, by: 'command' })
   }
-  if (delivery.landsAgainAtMs !== undefined) {
-    enqueue(world, delivery.landsAgainAtMs, { kind: 'relay-lands', outlet, on, by: 'command' })
+  if (options.repeatsAtMs !== undefined) {
+    enqueue(world, options.repeatsAtMs, { kind: 'relay-lands', outlet, on, by: 'command' })
   }
 }
 
@@ -60,8 +60,8 @@ export function armTimer(
 ): { readonly ok: true; readonly id: string } | { readonly ok: false; readonly code: TimerErrorCode } {
   if (!outlet.strip.hasTimers) return { ok: false, code: 'not-supported' }
   if (outlet.timer !== undefined) return { ok: false, code: 'table-is-full' }
-  world.timersArmed += 1
-  const id = world.timersArmed.toString(16).toUpperCase().padStart(32, '0')
+  world.armedTimerCount += 1
+  const id = world.armedTimerCount.toString(16).toUpperCase().padStart(32, '0')
   const timer = { id, on, name, delayMs, dueMs: world.nowMs + delayMs, fired: false }
   outlet.timer = timer
   enqueue(world, timer.dueMs, { kind: 'timer-fires', outlet, timer })
@@ -88,9 +88,9 @@ export function restartStrip(world: World, strip: Strip): void {
 }
 
 /** Sets every relay to the state that the strip restores after a power loss. */
-export function resetRelays(world: World, strip: Strip, to: 'on' | 'off' | 'last', by: PowerChangeCause): void {
-  if (to === 'last') return
-  for (const outlet of strip.outlets) setRelay(world, outlet, to === 'on', by)
+export function resetRelays(world: World, strip: Strip, state: 'on' | 'off' | 'last', by: PowerChangeCause): void {
+  if (state === 'last') return
+  for (const outlet of strip.outlets) setRelay(world, outlet, state === 'on', by)
 }
 
 export type OutletView = {
@@ -105,7 +105,7 @@ export type OutletView = {
     readonly on: boolean
     readonly name: string
     readonly delaySeconds: number
-    readonly remainMs: number
+    readonly remainingMs: number
     readonly fired: boolean
   }
 }
@@ -128,6 +128,6 @@ export function readOutlet(world: World, outlet: Outlet): OutletView {
   }
   if (timer === undefined) return view
   const { id, on, name, delayMs, fired } = timer
-  const remainMs = Math.max(0, timer.dueMs - world.nowMs)
-  return { ...view, timer: { id, on, name, delaySeconds: delayMs / 1000, remainMs, fired } }
+  const remainingMs = Math.max(0, timer.dueMs - world.nowMs)
+  return { ...view, timer: { id, on, name, delaySeconds: delayMs / 1000, remainingMs, fired } }
 }

@@ -14,7 +14,7 @@ export type PowerCut = {
    * another cause.
    */
   readonly byOutlet?: string
-  readonly hostWas: HostState
+  readonly previousHostState: HostState
 }
 
 /** Records that a relay changed its state. */
@@ -50,12 +50,12 @@ export type World = {
    * Whether the watchdog's own network is down. In that case the watchdog cannot reach any host or device, but the
    * hosts can still reach each other.
    */
-  watcherIsolated: boolean
+  isWatchdogIsolated: boolean
   /** The scheduled events, sorted by time and then by the order in which they were scheduled. */
   readonly queue: QueuedEvent[]
   readonly cuts: PowerCut[]
-  readonly switchings: RelayChange[]
+  readonly relayChanges: RelayChange[]
   /** The number of entries that were dropped because the logs of power cuts and relay changes were full. */
-  forgotten: number
-  timersArmed: number
+  droppedRecordCount: number
+  armedTimerCount: number
 }

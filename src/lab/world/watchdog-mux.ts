@@ -18,8 +18,8 @@ export class WatchdogMux {
   #isRunning = true
   #isSoftdogLoaded = true
 
-  constructor(around: LabHandle, cluster: Cluster, node: Node) {
-    this.#lab = around
+  constructor(lab: LabHandle, cluster: Cluster, node: Node) {
+    this.#lab = lab
     this.#cluster = cluster
     this.#node = node
     this.#bootCount = node.bootCount
@@ -27,32 +27,32 @@ export class WatchdogMux {
 
   facts(): NodeWatchdogFacts {
     this.#resetAfterReboot()
-    const runs = this.#isRunning
-    const state = runs ? 'active' : 'inactive'
+    const isRunning = this.#isRunning
+    const state = isRunning ? 'active' : 'inactive'
     const device = { name: 'watchdog0', identity: 'Software Watchdog', timeoutS: 10, state, nowayout: false }
     return {
       root: true,
-      marker: runs && this.#hasClients(),
+      marker: isRunning && this.#hasClients(),
       deviceNode: this.#isSoftdogLoaded,
-      holders: runs ? [{ device: '/dev/watchdog', pid: MUX_PID, command: 'watchdog-mux' }] : [],
+      holders: isRunning ? [{ device: '/dev/watchdog', pid: MUX_PID, command: 'watchdog-mux' }] : [],
       devices: this.#isSoftdogLoaded ? [device] : [],
       modules: this.#isSoftdogLoaded ? [{ name: 'softdog', parameters: { nowayout: '0', soft_margin: '60' } }] : [],
       units: {
-        'watchdog-mux': { enabled: this.#isMasked ? 'masked' : 'static', active: state, pid: runs ? MUX_PID : 0 },
+        'watchdog-mux': { enabled: this.#isMasked ? 'masked' : 'static', active: state, pid: isRunning ? MUX_PID : 0 },
         'pve-ha-crm': { enabled: 'enabled', active: 'active', pid: MUX_PID + 1 },
         'pve-ha-lrm': { enabled: 'enabled', active: 'active', pid: MUX_PID + 2 },
       },
     }
   }
 
-  act(act: NodeCommand): Result {
+  act(command: NodeCommand): Result {
     this.#resetAfterReboot()
     const { name } = this.#node
     const refuse = (reason: string) => failure('refused', `${name} refused: ${reason}.`)
-    switch (act) {
+    switch (command) {
       case 'mask-mux':
       case 'unmask-mux':
-        this.#isMasked = act === 'mask-mux'
+        this.#isMasked = command === 'mask-mux'
         break
       case 'stop-mux':
         if (this.#isRunning && this.#hasClients()) return refuse('clients are connected to watchdog-mux')

@@ -1,8 +1,8 @@
 import { expect, test } from 'vitest'
 import {
   type Action,
-  act,
   advanceTo,
+  applyLabAction,
   armTimer,
   clearTimers,
   createWorld,
@@ -21,11 +21,11 @@ import {
   type World,
   type WorldSpec,
 } from './index.ts'
-import { MAX_LOG_ENTRIES } from './record.ts'
+import { MAX_LOG_ENTRIES } from './power-log.ts'
 
 const host = (world: World, name = 'pve1') => findHost(world, name)!
 const outlet = (world: World, index: number, strip = 'strip') => findOutlet(world, strip, index)!
-const does = (world: World, action: Action) => expect(act(world, action)).toMatchObject({ ok: true })
+const does = (world: World, action: Action) => expect(applyLabAction(world, action)).toMatchObject({ ok: true })
 const state = (world: World, name = 'pve1') => host(world, name).state
 
 const dual: WorldSpec = {
@@ -43,7 +43,9 @@ test('turning an outlet off and on recovers a hung host, and both changes are re
   advanceTo(world, 1000)
   sendRelayCommand(world, outlet(world, 0), false)
   expect(hasPower(world, 'pve1')).toBe(false)
-  expect(world.cuts).toEqual([{ atMs: 1000, host: 'pve1', by: 'command', byOutlet: 'strip/0', hostWas: 'hung' }])
+  expect(world.cuts).toEqual([
+    { atMs: 1000, host: 'pve1', by: 'command', byOutlet: 'strip/0', previousHostState: 'hung' },
+  ])
   advanceTo(world, 11_000)
   sendRelayCommand(world, outlet(world, 0), true)
   expect(state(world)).toBe('booting')
@@ -53,7 +55,7 @@ test('turning an outlet off and on recovers a hung host, and both changes are re
   expect(simulateProbe(world, host(world), 'tcp').says).toBe('silence')
   advanceTo(world, 101_000)
   expect(simulateProbe(world, host(world), 'http')).toEqual({ says: 'life', proves: 'userland' })
-  expect(world.switchings).toHaveLength(2)
+  expect(world.relayChanges).toHaveLength(2)
 })
 
 test("a host's state determines which probes it responds to", () => {
@@ -144,9 +146,9 @@ test.each([
   ['stay-off', 'up', 'standby'],
 ] as const)(
   'with the firmware setting %s, a host that was %s before a power loss is %s afterwards',
-  (afterPowerLoss, begins, then) => {
+  (powerRestorePolicy, initialState, then) => {
     const spec = homeLab()
-    const world = createWorld({ ...spec, hosts: [{ ...spec.hosts[0]!, afterPowerLoss, begins }] })
+    const world = createWorld({ ...spec, hosts: [{ ...spec.hosts[0]!, powerRestorePolicy, initialState }] })
     sendRelayCommand(world, outlet(world, 0), false)
     sendRelayCommand(world, outlet(world, 0), true)
     expect(state(world)).toBe(then)
@@ -157,7 +159,7 @@ test('relay commands can be lost, delayed, repeated, or acknowledged without eff
   const world = createWorld(homeLab())
   sendRelayCommand(world, outlet(world, 0), false, { applies: false })
   expect(hasPower(world, 'pve1')).toBe(true)
-  sendRelayCommand(world, outlet(world, 0), false, { landsAtMs: 5000, landsAgainAtMs: 9000 })
+  sendRelayCommand(world, outlet(world, 0), false, { appliesAtMs: 5000, repeatsAtMs: 9000 })
   advanceTo(world, 4999)
   expect(hasPower(world, 'pve1')).toBe(true)
   advanceTo(world, 5000)
@@ -165,7 +167,7 @@ test('relay commands can be lost, delayed, repeated, or acknowledged without eff
   sendRelayCommand(world, outlet(world, 0), true)
   advanceTo(world, 9000)
   expect(hasPower(world, 'pve1')).toBe(false)
-  expect(world.cuts.map((cut) => [cut.atMs, cut.hostWas])).toEqual([
+  expect(world.cuts.map((cut) => [cut.atMs, cut.previousHostState])).toEqual([
     [5000, 'up'],
     [9000, 'booting'],
   ])
@@ -179,7 +181,7 @@ test('each outlet has one timer rule, which stays after it fires until it is cle
   sendRelayCommand(world, target, false)
   advanceTo(world, 60_000)
   expect(state(world)).toBe('booting')
-  expect(readOutlet(world, target).timer).toMatchObject({ fired: true, remainMs: 0 })
+  expect(readOutlet(world, target).timer).toMatchObject({ fired: true, remainingMs: 0 })
   expect(armTimer(world, target, 60_000, true)).toEqual({ ok: false, code: 'table-is-full' })
   clearTimers(target)
   expect(armTimer(world, target, 1000, false)).toMatchObject({ ok: true })
@@ -208,7 +210,7 @@ test('a mains outage cuts all power, and firmware and relay settings decide what
   sendRelayCommand(world, outlet(world, 5), false)
   does(world, { kind: 'mains-off' })
   expect(world.hosts.every((h) => h.state === 'off')).toBe(true)
-  expect(act(world, { kind: 'person-switches', strip: 'strip', outlet: 5, on: true }).ok).toBe(false)
+  expect(applyLabAction(world, { kind: 'person-switches', strip: 'strip', outlet: 5, on: true }).ok).toBe(false)
   sendRelayCommand(world, outlet(world, 5), true)
   does(world, { kind: 'mains-on' })
   does(world, { kind: 'mains-on' })
@@ -262,7 +264,7 @@ test('an impossible action is refused and changes nothing', () => {
       { kind: 'person-switches', strip: 'strip', outlet: 6, on: true },
       { kind: 'replug', host: 'pve1', supplies: [{ strip: 'strip', outlet: 9 }] },
     ] as Action[]
-  ).map((action) => act(world, action))
+  ).map((action) => applyLabAction(world, action))
   expect(codes.map((result) => (result.ok ? 'ok' : result.code))).toEqual([
     'no-such-host',
     'no-such-strip',
@@ -270,7 +272,7 @@ test('an impossible action is refused and changes nothing', () => {
     'no-such-outlet',
   ])
   sendRelayCommand(world, outlet(world, 0), false)
-  expect(act(world, { kind: 'hang', host: 'pve1' })).toMatchObject({ ok: false, code: 'not-possible-now' })
+  expect(applyLabAction(world, { kind: 'hang', host: 'pve1' })).toMatchObject({ ok: false, code: 'not-possible-now' })
   expect(() => advanceTo(world, -1)).toThrow(RangeError)
   expect(() => hasPower(world, 'pve9')).toThrow(RangeError)
   const bad = { ...homeLab(), hosts: [{ name: 'x', supplies: [{ strip: 'none', outlet: 0 }] }] }
@@ -283,6 +285,6 @@ test('a copy of the world is independent of the original, and the logs are bound
   sendRelayCommand(copy, outlet(copy, 0), false)
   expect(hasPower(world, 'pve1')).toBe(true)
   for (let i = 0; i <= MAX_LOG_ENTRIES; i += 1) sendRelayCommand(world, outlet(world, 0), i % 2 === 1)
-  expect(world.switchings).toHaveLength(MAX_LOG_ENTRIES)
-  expect(world.forgotten).toBe(1)
+  expect(world.relayChanges).toHaveLength(MAX_LOG_ENTRIES)
+  expect(world.droppedRecordCount).toBe(1)
 })

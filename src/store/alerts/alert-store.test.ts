@@ -7,15 +7,15 @@ import type { InboxItem } from '../../core/alert-catalog/types.ts'
 import { failure } from '../../core/result.ts'
 import type { AlertRows } from '../../ports/alert-store.ts'
 import { openOffline } from '../offline.ts'
-import { openOrFail, putHost, removeDirectory, sampleEvent, temporaryDirectory, timestampAt } from '../samples.ts'
+import { createStoreTempDirectory, openOrFail, putHost, removeDirectory, sampleEvent, timestampAt } from '../samples.ts'
 import type { Store } from '../store.ts'
-import { unavailableStore } from '../unavailable.ts'
-import { alertsInMemory, alertUpdate, incident, note, transactOrThrow } from './samples.ts'
+import { createUnavailableStore } from '../unavailable.ts'
+import { alertUpdate, incident, openInMemoryAlertStore, sampleNote, transactOrThrow } from './samples.ts'
 
 let directory: string
 let store: Store
 beforeEach(() => {
-  directory = temporaryDirectory()
+  directory = createStoreTempDirectory()
   store = openOrFail(directory)
 })
 afterEach(() => {
@@ -40,7 +40,7 @@ describe('accepting alerts', () => {
       link: 'https://prometheus.test/graph',
       extra: { generatorURL: 'x', nested: [{ deep: null }], __proto__: { a: 1 } },
     })
-    const together: InboxItem[] = [full, note]
+    const together: InboxItem[] = [full, sampleNote]
     expect(await store.alerts.accept(together, 1_234.5)).toEqual({ ok: true })
     expect(await store.alerts.accept([alertUpdate()], 5)).toEqual({ ok: true })
     reopen()
@@ -51,11 +51,11 @@ describe('accepting alerts', () => {
     expect(inbox()).toEqual(JSON.parse(JSON.stringify(rows)))
     expect(transactOrThrow(store.alerts, (all) => all.inbox(1))).toHaveLength(1)
     expect(store.alerts.inboxSize()).toBe(2)
-    transactOrThrow(store.alerts, (all) => all.removeInbox([1, 99]))
+    transactOrThrow(store.alerts, (all) => all.removeInboxRows([1, 99]))
     expect(inbox().map(({ id }) => id)).toEqual([2])
-    transactOrThrow(store.alerts, (all) => all.removeInbox([2]))
+    transactOrThrow(store.alerts, (all) => all.removeInboxRows([2]))
     expect(store.alerts.inboxSize()).toBe(0)
-    await store.alerts.accept([note], 6)
+    await store.alerts.accept([sampleNote], 6)
     expect(inbox().map(({ id }) => id)).toEqual([3])
   })
 
@@ -89,13 +89,13 @@ describe('accepting alerts', () => {
   })
 
   test('a batch with an invalid time of receipt is refused', async () => {
-    expect(await store.alerts.accept([note], Number.NaN)).toMatchObject({ ok: false, code: 'invalid' })
+    expect(await store.alerts.accept([sampleNote], Number.NaN)).toMatchObject({ ok: false, code: 'invalid' })
   })
 })
 
 describe('group commit', () => {
   test('calls in the same event loop turn share a transaction, and later calls get their own', async () => {
-    const { database, alerts } = alertsInMemory()
+    const { database, alerts } = openInMemoryAlertStore()
     let transactions = 0
     const exec = database.exec.bind(database)
     database.exec = (sql) => {
@@ -106,7 +106,7 @@ describe('group commit', () => {
     expect(transactions).toBe(0)
     expect(await Promise.all(some)).toEqual(some.map(() => ({ ok: true })))
     expect(transactions).toBe(1)
-    await alerts.accept([note], 1)
+    await alerts.accept([sampleNote], 1)
     expect(transactions).toBe(2)
     expect(transactOrThrow(alerts, (rows) => rows.inbox(100)).map(({ receivedMs }) => receivedMs)).toEqual([
       ...some.map((_, index) => index),
@@ -115,7 +115,7 @@ describe('group commit', () => {
   })
 
   test('a failed group commit writes nothing and returns the failure to every caller', async () => {
-    const { database, alerts } = alertsInMemory()
+    const { database, alerts } = openInMemoryAlertStore()
     database.exec(`create trigger trouble before insert on inbox when new.received_ms = 5
       begin select raise(abort, 'the disk said no'); end`)
     const outcomes = await Promise.all(Array.from({ length: 10 }, (_, index) => alerts.accept([alertUpdate()], index)))
@@ -128,16 +128,16 @@ describe('group commit', () => {
   })
 
   test('calls beyond the queue limit are refused at once, and the others are written', async () => {
-    const { alerts } = alertsInMemory()
-    const waiting = Array.from({ length: 10_000 }, () => alerts.accept([note], 1))
-    expect(await alerts.accept([note], 1)).toMatchObject({ ok: false, code: 'busy' })
+    const { alerts } = openInMemoryAlertStore()
+    const waiting = Array.from({ length: 10_000 }, () => alerts.accept([sampleNote], 1))
+    expect(await alerts.accept([sampleNote], 1)).toMatchObject({ ok: false, code: 'busy' })
     expect(new Set((await Promise.all(waiting)).map(({ ok }) => ok))).toEqual(new Set([true]))
     expect(alerts.inboxSize()).toBe(10_000)
-    expect(await alerts.accept([note], 1)).toEqual({ ok: true })
+    expect(await alerts.accept([sampleNote], 1)).toEqual({ ok: true })
   })
 
   test('calls beyond the size limit of the queue are refused', async () => {
-    const { alerts } = alertsInMemory()
+    const { alerts } = openInMemoryAlertStore()
     const large = alertUpdate('Large', { annotations: { summary: 'x'.repeat(15_000_000) } })
     const outcomes = await Promise.all(Array.from({ length: 6 }, () => alerts.accept([large], 1)))
     expect(outcomes.map(({ ok }) => ok)).toEqual([true, true, true, true, false, false])
@@ -147,7 +147,7 @@ describe('group commit', () => {
 
   test('a commit of the engine goes ahead of queued inbox rows', async () => {
     const waiting = Array.from({ length: 3 }, (_, index) => store.alerts.accept([alertUpdate()], 100 + index))
-    expect(store.commit([], [], [note])).toEqual({ ok: true })
+    expect(store.commit([], [], [sampleNote])).toEqual({ ok: true })
     await Promise.all(waiting)
     expect(inbox().map(({ incoming }) => incoming[0]?.kind)).toEqual(['note', 'alert', 'alert', 'alert'])
   })
@@ -156,11 +156,11 @@ describe('group commit', () => {
     const waiting = Array.from({ length: 2_500 }, () => store.alerts.accept([alertUpdate()], 1))
     await turn()
     const before = store.alerts.inboxSize()
-    store.commit([], [], [note])
+    store.commit([], [], [sampleNote])
     await Promise.all(waiting)
     expect(before).toBeGreaterThan(0)
     expect(before).toBeLessThan(2_500)
-    expect(transactOrThrow(store.alerts, (rows) => rows.inbox(10_000))[before]?.incoming).toEqual([note])
+    expect(transactOrThrow(store.alerts, (rows) => rows.inbox(10_000))[before]?.incoming).toEqual([sampleNote])
     expect(store.alerts.inboxSize()).toBe(2_501)
   })
 
@@ -174,13 +174,13 @@ describe('group commit', () => {
 
 describe('the commit of a decision', () => {
   test('the alerts of a decision are written as one row in its transaction', () => {
-    const together = [alertUpdate('HostDown', { source: 'own' }), note]
+    const together = [alertUpdate('HostDown', { source: 'own' }), sampleNote]
     expect(store.commit([putHost('pve1')], [sampleEvent('down')], together)).toEqual({ ok: true })
-    expect(store.commit([], [], [note])).toEqual({ ok: true })
+    expect(store.commit([], [], [sampleNote])).toEqual({ ok: true })
     reopen()
     expect(inbox()).toEqual([
       { id: 1, receivedMs: timestampAt(0).wallMs, incoming: together },
-      { id: 2, receivedMs: timestampAt(0).wallMs, incoming: [note] },
+      { id: 2, receivedMs: timestampAt(0).wallMs, incoming: [sampleNote] },
     ])
   })
 
@@ -188,7 +188,7 @@ describe('the commit of a decision', () => {
     const bad = alertUpdate('x', { startsMs: Number.NaN })
     expect(store.commit([putHost('pve1')], [sampleEvent('x')], [bad])).toMatchObject({ ok: false, code: 'invalid' })
     const event = sampleEvent('x', { at: { ...timestampAt(0), wallMs: Number.NaN } })
-    expect(store.commit([putHost('pve1')], [event], [note])).toMatchObject({ ok: false, code: 'invalid' })
+    expect(store.commit([putHost('pve1')], [event], [sampleNote])).toMatchObject({ ok: false, code: 'invalid' })
     expect(store.load().hosts).toEqual({})
     expect(store.alerts.inboxSize()).toBe(0)
   })
@@ -253,7 +253,7 @@ describe('a transaction', () => {
 
 describe('a state that cannot be written', () => {
   test('after close, every alert store method returns and nothing is written', async () => {
-    await store.alerts.accept([note], 1)
+    await store.alerts.accept([sampleNote], 1)
     store.close()
     let ran = false
     const outcome = store.alerts.transact(() => {
@@ -261,7 +261,7 @@ describe('a state that cannot be written', () => {
     })
     expect(outcome).toMatchObject({ ok: false, code: 'closed' })
     expect(ran).toBe(false)
-    expect(await store.alerts.accept([note], 1)).toMatchObject({ ok: false, code: 'closed' })
+    expect(await store.alerts.accept([sampleNote], 1)).toMatchObject({ ok: false, code: 'closed' })
     expect(store.alerts.listIncidents({ limit: 1 })).toEqual([])
     expect(store.alerts.listDeliveries({ limit: 1 })).toEqual([])
     expect(store.alerts.queues()).toEqual([])
@@ -272,18 +272,18 @@ describe('a state that cannot be written', () => {
     transactOrThrow(store.alerts, (rows) => rows.insertIncident(incident('f1')))
     unlinkSync(join(directory, 'state.sqlite'))
     const removed = { ok: false, code: 'io', sentence: expect.stringContaining('was removed or replaced') }
-    expect(await store.alerts.accept([note], 1)).toMatchObject(removed)
+    expect(await store.alerts.accept([sampleNote], 1)).toMatchObject(removed)
     expect(store.alerts.transact(() => undefined)).toMatchObject(removed)
-    expect(store.commit([], [], [note])).toMatchObject(removed)
+    expect(store.commit([], [], [sampleNote])).toMatchObject(removed)
     expect(store.alerts.listIncidents({ limit: 5 })).toHaveLength(1)
   })
 
   test('the fallback for a state that cannot be opened reports the reason', async () => {
     const why = failure('full', 'The disk is full.')
-    const { alerts, commit } = unavailableStore('nowhere', why)
-    expect(await alerts.accept([note], 1)).toBe(why)
+    const { alerts, commit } = createUnavailableStore('nowhere', why)
+    expect(await alerts.accept([sampleNote], 1)).toBe(why)
     expect(alerts.transact(() => expect.unreachable())).toBe(why)
-    expect(commit([], [], [note])).toBe(why)
+    expect(commit([], [], [sampleNote])).toBe(why)
     expect([alerts.listIncidents({ limit: 1 }), alerts.listDeliveries({ limit: 1 }), alerts.queues()]).toEqual([
       [],
       [],
@@ -305,7 +305,7 @@ describe('together with the state', () => {
   })
 
   test('an offline state is read and copied with its alerts', async () => {
-    store.commit([putHost('pve1')], [sampleEvent('x')], [note])
+    store.commit([putHost('pve1')], [sampleEvent('x')], [sampleNote])
     transactOrThrow(store.alerts, (rows) => rows.insertIncident(incident('f1')))
     store.close()
     const opening = openOffline(directory)
@@ -315,7 +315,7 @@ describe('together with the state', () => {
     opening.state.close()
     renameSync(join(directory, 'copy'), join(directory, 'state.sqlite'))
     store = openOrFail(directory)
-    expect(inbox()).toMatchObject([{ incoming: [note] }])
+    expect(inbox()).toMatchObject([{ incoming: [sampleNote] }])
     expect(store.alerts.listIncidents({ limit: 9 })).toHaveLength(1)
   })
 
@@ -334,8 +334,8 @@ describe('together with the state', () => {
   })
 
   test('a damaged row does not block startup and is reported when it is read', async () => {
-    await store.alerts.accept([note], 1)
-    await store.alerts.accept([note], 2)
+    await store.alerts.accept([sampleNote], 1)
+    await store.alerts.accept([sampleNote], 2)
     store.close()
     const database = new DatabaseSync(join(directory, 'state.sqlite'))
     database.exec(`update inbox set incoming = '{' where id = 1`)

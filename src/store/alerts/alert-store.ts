@@ -11,19 +11,19 @@ import type {
 } from '../../ports/alert-store.ts'
 import type { CommitOutcome } from '../../ports/journal.ts'
 import type { Writer } from '../writer.ts'
-import { channelQueues, deliveryRows, listDeliveries, queueRows } from './deliveries.ts'
-import { dueTimeRows } from './due-times.ts'
-import { heldRows } from './held.ts'
-import { encodeIncoming, GroupCommit, inboxRows, inboxSize, putIntoInbox } from './inbox.ts'
-import { incidentRows, listIncidents, timelineRows } from './incidents.ts'
-import { messageRows } from './messages.ts'
-import { notificationRows } from './notifications.ts'
-import { silenceRows } from './silences.ts'
+import { createDeliveryAccessors, createQueueAccessors, listChannelQueues, listDeliveries } from './deliveries.ts'
+import { createDueTimeAccessors } from './due-times.ts'
+import { createHeldEventAccessors } from './held-events.ts'
+import { createInboxAccessors, encodeIncoming, GroupCommit, inboxSize, insertInboxRow } from './inbox.ts'
+import { createIncidentAccessors, createTimelineAccessors, listIncidents } from './incidents.ts'
+import { createMessageAccessors } from './messages.ts'
+import { createNotificationAccessors } from './notifications.ts'
+import { createSilenceAccessors } from './silences.ts'
 import { AlertSql, optionalField, parseJsonColumn, type UnreadableAlert } from './sql.ts'
 
-const WRITE_FAILED = 'Could not save alerts'
+const WRITE_FAILED_MESSAGE = 'Could not save alerts'
 
-type Settings = {
+type AlertStoreOptions = {
   readonly wallMs: () => number
   /** Called for every unreadable row after it has been moved to the quarantine table. */
   readonly onUnreadable: (row: UnreadableAlert) => void
@@ -35,16 +35,16 @@ export class SqliteAlertStore implements AlertStore {
   readonly #sql: AlertSql
   readonly #rows: AlertRows
   readonly #groupCommit: GroupCommit
-  readonly #onUnreadable: Settings['onUnreadable']
+  readonly #onUnreadable: AlertStoreOptions['onUnreadable']
 
-  constructor(writer: Writer, settings: Settings) {
+  constructor(writer: Writer, options: AlertStoreOptions) {
     this.#writer = writer
-    this.#sql = new AlertSql(writer.database, settings.wallMs)
-    this.#rows = alertRows(this.#sql)
-    this.#onUnreadable = settings.onUnreadable
+    this.#sql = new AlertSql(writer.database, options.wallMs)
+    this.#rows = createAlertAccessors(this.#sql)
+    this.#onUnreadable = options.onUnreadable
     this.#groupCommit = new GroupCommit((rows) =>
       this.#write(() => {
-        for (const { json, receivedMs } of rows) putIntoInbox(this.#sql, json, receivedMs)
+        for (const { json, receivedMs } of rows) insertInboxRow(this.#sql, json, receivedMs)
       }),
     )
   }
@@ -54,20 +54,20 @@ export class SqliteAlertStore implements AlertStore {
     const encoded = encodeIncoming(incoming)
     if ('json' in encoded && Number.isFinite(receivedMs)) return this.#groupCommit.add(encoded.json, receivedMs)
     const reason = 'invalid' in encoded ? encoded.invalid : 'the timestamp is not a number'
-    return Promise.resolve(failure('invalid', `${WRITE_FAILED}: an alert is malformed (${reason}).`))
+    return Promise.resolve(failure('invalid', `${WRITE_FAILED_MESSAGE}: an alert is malformed (${reason}).`))
   }
 
   /** Adds a row to the inbox inside the caller's transaction. `json` must come from `encodeIncoming`. */
   append(json: string, receivedMs: number): void {
-    putIntoInbox(this.#sql, json, receivedMs)
+    insertInboxRow(this.#sql, json, receivedMs)
   }
 
   transact<T>(work: (rows: AlertRows) => T): TransactionResult<T> {
     // Clear the list of quarantined rows, which may still hold entries from a failed transaction.
     this.#sql.takeQuarantined()
-    const written = this.#writer.write(WRITE_FAILED, () => work(this.#rows))
-    if (written.ok) for (const row of this.#sql.takeQuarantined()) this.#onUnreadable(row)
-    return written
+    const result = this.#writer.write(WRITE_FAILED_MESSAGE, () => work(this.#rows))
+    if (result.ok) for (const row of this.#sql.takeQuarantined()) this.#onUnreadable(row)
+    return result
   }
 
   listIncidents(query: IncidentQuery): readonly Incident[] {
@@ -79,15 +79,15 @@ export class SqliteAlertStore implements AlertStore {
   }
 
   queues(): readonly ChannelQueue[] {
-    return this.#read([], () => channelQueues(this.#sql))
+    return this.#read([], () => listChannelQueues(this.#sql))
   }
 
   inboxSize(): number {
     return this.#read(0, () => inboxSize(this.#sql))
   }
 
-  oldestWaiting(): OldestPendingTimes {
-    return this.#read({}, () => oldestWaiting(this.#sql))
+  oldestPendingTimes(): OldestPendingTimes {
+    return this.#read({}, () => findOldestPendingTimes(this.#sql))
   }
 
   /** Writes all pending rows, so that every caller gets a result before the store closes. */
@@ -96,17 +96,17 @@ export class SqliteAlertStore implements AlertStore {
   }
 
   #write(work: () => void): CommitOutcome {
-    const written = this.#writer.write(WRITE_FAILED, work)
-    return written.ok ? { ok: true } : written
+    const result = this.#writer.write(WRITE_FAILED_MESSAGE, work)
+    return result.ok ? { ok: true } : result
   }
 
-  /** Runs a read-only query and returns `otherwise` if it fails. Disk failures are reported when a write fails. */
-  #read<T>(otherwise: T, read: () => T): T {
-    if (this.#writer.closed) return otherwise
+  /** Runs a read-only query and returns `fallback` if it fails. Disk failures are reported when a write fails. */
+  #read<T>(fallback: T, read: () => T): T {
+    if (this.#writer.closed) return fallback
     try {
       return read()
     } catch {
-      return otherwise
+      return fallback
     }
   }
 }
@@ -115,19 +115,19 @@ export class SqliteAlertStore implements AlertStore {
  * Combines the accessors of all alert tables. They throw SQLite errors, which the enclosing transaction returns as
  * failures.
  */
-function alertRows(sql: AlertSql): AlertRows {
+function createAlertAccessors(sql: AlertSql): AlertRows {
   return {
-    ...inboxRows(sql),
-    ...incidentRows(sql),
-    ...timelineRows(sql),
-    ...silenceRows(sql),
-    ...heldRows(sql),
-    ...notificationRows(sql),
-    ...deliveryRows(sql),
-    ...queueRows(sql),
-    ...messageRows(sql),
-    ...keyValueRows(sql),
-    ...dueTimeRows(sql),
+    ...createInboxAccessors(sql),
+    ...createIncidentAccessors(sql),
+    ...createTimelineAccessors(sql),
+    ...createSilenceAccessors(sql),
+    ...createHeldEventAccessors(sql),
+    ...createNotificationAccessors(sql),
+    ...createDeliveryAccessors(sql),
+    ...createQueueAccessors(sql),
+    ...createMessageAccessors(sql),
+    ...createKeyValueAccessors(sql),
+    ...createDueTimeAccessors(sql),
   }
 }
 
@@ -140,11 +140,12 @@ const MAX_SCANNED_DELIVERIES = 2_000
  * Returns the creation times of the oldest inbox row and of the oldest critical message that no channel has accepted
  * yet.
  */
-export function oldestWaiting(sql: AlertSql): OldestPendingTimes {
+export function findOldestPendingTimes(sql: AlertSql): OldestPendingTimes {
   const inboxMs = sql.number('select received_ms from inbox where id > 0 order by id limit 1')
-  const queued = oldestCriticalDeliveryMs(sql, 'queued')
-  const sending = oldestCriticalDeliveryMs(sql, 'sending')
-  const criticalMs = queued === undefined || sending === undefined ? (queued ?? sending) : Math.min(queued, sending)
+  const queuedMs = oldestCriticalDeliveryMs(sql, 'queued')
+  const sendingMs = oldestCriticalDeliveryMs(sql, 'sending')
+  const criticalMs =
+    queuedMs === undefined || sendingMs === undefined ? (queuedMs ?? sendingMs) : Math.min(queuedMs, sendingMs)
   return { ...optionalField('criticalMs', criticalMs ?? null), ...optionalField('inboxMs', inboxMs ?? null) }
 }
 
@@ -164,7 +165,7 @@ function oldestCriticalDeliveryMs(sql: AlertSql, state: 'queued' | 'sending'): n
   )
 }
 
-function keyValueRows(sql: AlertSql): Pick<AlertRows, 'keep' | 'kept' | 'forget'> {
+function createKeyValueAccessors(sql: AlertSql): Pick<AlertRows, 'keep' | 'kept' | 'forget'> {
   return {
     keep(kind, key, value) {
       sql.run(
@@ -175,11 +176,13 @@ function keyValueRows(sql: AlertSql): Pick<AlertRows, 'keep' | 'kept' | 'forget'
       )
     },
     kept(kind) {
-      const read = (row: { readonly key?: unknown; readonly value?: unknown }) => {
+      const decodeRow = (row: { readonly key?: unknown; readonly value?: unknown }) => {
         const json = parseJsonColumn(row.value as string)
         return 'unreadable' in json ? json : { pair: [row.key as string, json.value] as const }
       }
-      return sql.readable('kept', read, 'select * from kept where kind = ? order by key', kind).map(({ pair }) => pair)
+      return sql
+        .readable('kept', decodeRow, 'select * from kept where kind = ? order by key', kind)
+        .map(({ pair }) => pair)
     },
     forget(kind, key) {
       sql.run('delete from kept where kind = ? and key = ?', kind, key)

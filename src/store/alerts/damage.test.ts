@@ -2,22 +2,22 @@ import type { DatabaseSync } from 'node:sqlite'
 import { beforeEach, describe, expect, test } from 'vitest'
 import type { AlertRows } from '../../ports/alert-store.ts'
 import {
-  type AlertsInMemory,
-  alertsInMemory,
   alertUpdate,
   delivery,
   eventForIncident,
   heldEvent,
+  type InMemoryAlertStore,
   incident,
-  note,
   notification,
+  openInMemoryAlertStore,
+  sampleNote,
   transactOrThrow,
 } from './samples.ts'
 
-let store: AlertsInMemory
+let store: InMemoryAlertStore
 let database: DatabaseSync
 beforeEach(() => {
-  store = alertsInMemory()
+  store = openInMemoryAlertStore()
   database = store.database
 })
 const rows = <T>(work: (all: AlertRows) => T): T => transactOrThrow(store.alerts, work)
@@ -38,7 +38,7 @@ describe('a row of the inbox that cannot be read', () => {
   test.each(DAMAGE)(
     'an unreadable inbox row is quarantined and reported, and the others are dispatched: %s',
     async (_, value) => {
-      for (let index = 0; index < 4; index += 1) await store.alerts.accept([note], index)
+      for (let index = 0; index < 4; index += 1) await store.alerts.accept([sampleNote], index)
       for (const id of [1, 2]) set('inbox', 'incoming', value, id)
       expect(rows((all) => all.inbox(2)).map(({ id }) => id)).toEqual([3, 4])
       expect(store.alerts.inboxSize()).toBe(2)
@@ -54,7 +54,7 @@ describe('a row of the inbox that cannot be read', () => {
   )
 
   test('the inbox becomes empty if all its rows are unreadable', async () => {
-    for (let index = 0; index < 5; index += 1) await store.alerts.accept([note], index)
+    for (let index = 0; index < 5; index += 1) await store.alerts.accept([sampleNote], index)
     database.exec(`update inbox set incoming = 'x'`)
     expect(rows((all) => all.inbox(2))).toEqual([])
     expect(store.alerts.inboxSize()).toBe(0)
@@ -62,7 +62,7 @@ describe('a row of the inbox that cannot be read', () => {
   })
 
   test('an unreadable inbox row stays in place and is not reported if the transaction fails', async () => {
-    await store.alerts.accept([note], 1)
+    await store.alerts.accept([sampleNote], 1)
     set('inbox', 'incoming', `'x'`)
     expect(() =>
       store.alerts.transact((all) => {
@@ -123,7 +123,7 @@ test('an unknown enum value is read as the more severe option, so alerts are sti
     all.hold(heldEvent('k', { severity: 'info' }))
     all.insertNotification(notification(), [eventForIncident(1)])
     all.insertDelivery(delivery(), [eventForIncident(1)])
-    all.addTimeline([{ incident: 1, atMs: 1, kind: 'fired', sentence: 's' }])
+    all.addTimelineEntries([{ incident: 1, atMs: 1, kind: 'fired', sentence: 's' }])
   })
   set('incident', 'severity', `'crotical'`)
   set('incident', 'source', `'mars'`)
@@ -135,7 +135,9 @@ test('an unknown enum value is read as the more severe option, so alerts are sti
   set('delivery_event', 'kind', `''`)
   set('timeline', 'kind', `''`)
   expect(rows((all) => all.firingIncident('f'))).toMatchObject({ severity: 'critical', source: 'generic' })
-  expect(rows((all) => all.dueHeld(2_000, 9))).toMatchObject([{ kind: 'firing', severity: 'critical', why: 'group' }])
+  expect(rows((all) => all.dueHeldEvents(2_000, 9))).toMatchObject([
+    { kind: 'firing', severity: 'critical', why: 'group' },
+  ])
   expect(rows((all) => all.notification(1))?.severity).toBe('critical')
   expect(rows((all) => all.nextDelivery('discord', 1_000))?.severity).toBe('critical')
   expect(rows((all) => all.deliveryEvents(1))).toMatchObject([{ kind: 'firing' }])

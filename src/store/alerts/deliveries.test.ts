@@ -3,18 +3,18 @@ import type { Delivery } from '../../core/alert-catalog/types.ts'
 import type { AlertRows, WithoutId } from '../../ports/alert-store.ts'
 import type { SqliteAlertStore } from './alert-store.ts'
 import {
-  alertsInMemory,
   delivery,
   eventForIncident,
   heldEvent,
-  note,
   notification,
+  openInMemoryAlertStore,
+  sampleNote,
   transactOrThrow,
 } from './samples.ts'
 
 let alerts: SqliteAlertStore
 beforeEach(() => {
-  alerts = alertsInMemory().alerts
+  alerts = openInMemoryAlertStore().alerts
 })
 const rows = <T>(work: (all: AlertRows) => T): T => transactOrThrow(alerts, work)
 /** Inserts deliveries, each with its own event. */
@@ -62,11 +62,13 @@ describe('a delivery', () => {
 
   test('deliveries are listed by notification', () => {
     insert({ notification: 1 }, { notification: 2 }, { notification: 1 })
-    expect(rows((all) => [ids(all.deliveriesOf(1)), ids(all.deliveriesOf(2)), ids(all.deliveriesOf(3))])).toEqual([
-      [1, 3],
-      [2],
-      [],
-    ])
+    expect(
+      rows((all) => [
+        ids(all.listNotificationDeliveries(1)),
+        ids(all.listNotificationDeliveries(2)),
+        ids(all.listNotificationDeliveries(3)),
+      ]),
+    ).toEqual([[1, 3], [2], []])
   })
 })
 
@@ -155,8 +157,8 @@ describe('the next delivery of a channel', () => {
 
   test('a delivery that was being sent is next again after a restart', () => {
     insert({ state: 'sending', priority: 1 }, { state: 'sending', priority: 0, dueMs: 99_999 }, { dueMs: 7_000 })
-    expect(rows((all) => all.requeueSending(3_000))).toBe(2)
-    expect(rows((all) => all.requeueSending(3_000))).toBe(0)
+    expect(rows((all) => all.requeueInFlightDeliveries(3_000))).toBe(2)
+    expect(rows((all) => all.requeueInFlightDeliveries(3_000))).toBe(0)
     expect([next(2_999), next(3_000), nextMs()]).toEqual([undefined, 2, 3_000])
     expect(rows((all) => all.deliveries([2]))).toMatchObject([{ state: 'queued', dueMs: 3_000 }])
   })
@@ -193,7 +195,8 @@ describe('merging', () => {
     give({}, 2, 3)
     give({ channel: 'ntfy' }, 1)
     give({ state: 'sending' }, 1)
-    const about = (except: number, limit = 10) => ids(rows((all) => all.queuedAbout('discord', [1, 2], except, limit)))
+    const about = (except: number, limit = 10) =>
+      ids(rows((all) => all.queuedDeliveriesForIncidents('discord', [1, 2], except, limit)))
     expect(about(0)).toEqual([1, 2, 3])
     expect(about(1)).toEqual([2, 3])
     expect(about(1, 1)).toEqual([2])
@@ -205,7 +208,7 @@ describe('merging', () => {
 })
 
 describe('the state of a key', () => {
-  const state = (key = 'k') => rows((all) => all.keyState(key))
+  const state = (key = 'k') => rows((all) => all.getEventDeliveryState(key))
   const give = (channel: string, more: Partial<Delivery> = {}, key = 'k') =>
     rows((all) => all.insertDelivery(delivery({ channel, ...more }), [eventForIncident(1, { key })])) as Delivery
 
@@ -213,7 +216,7 @@ describe('the state of a key', () => {
     expect(state()).toBe('unknown')
     rows((all) => all.hold(heldEvent('k')))
     expect(state()).toBe('held')
-    rows((all) => all.removeHeld([1]))
+    rows((all) => all.removeHeldEvents([1]))
     expect(state()).toBe('unknown')
     const first = give('discord')
     const second = give('ntfy')
@@ -305,7 +308,7 @@ describe('listings', () => {
   })
 
   test('the oldest undelivered critical message and the oldest inbox row are reported', async () => {
-    expect(alerts.oldestWaiting()).toEqual({})
+    expect(alerts.oldestPendingTimes()).toEqual({})
     const loud = { severity: 'critical', notification: 7 } as const
     const [waits, taken] = insert(
       { ...loud, createdMs: 20 },
@@ -313,14 +316,14 @@ describe('listings', () => {
       { severity: 'warning', createdMs: 5 },
       { severity: 'emergency', createdMs: 30, state: 'sending', notification: 9 },
     )
-    await alerts.accept([note], 3.5)
-    expect(alerts.oldestWaiting()).toEqual({ criticalMs: 20, inboxMs: 3.5 })
+    await alerts.accept([sampleNote], 3.5)
+    expect(alerts.oldestPendingTimes()).toEqual({ criticalMs: 20, inboxMs: 3.5 })
     insert({ ...loud, notification: 7, channel: 'ntfy', state: 'delivered' })
-    expect(alerts.oldestWaiting().criticalMs).toBe(10)
+    expect(alerts.oldestPendingTimes().criticalMs).toBe(10)
     change(taken, { state: 'dead' })
-    expect(alerts.oldestWaiting().criticalMs).toBe(30)
+    expect(alerts.oldestPendingTimes().criticalMs).toBe(30)
     change(waits, { state: 'dead' })
     change(rows((all) => all.deliveries([4]))[0], { state: 'delivered' })
-    expect(alerts.oldestWaiting()).toEqual({ inboxMs: 3.5 })
+    expect(alerts.oldestPendingTimes()).toEqual({ inboxMs: 3.5 })
   })
 })

@@ -10,10 +10,10 @@ import type { AlertRows, ChannelQueue, DeliveryQuery, WithoutId } from '../../po
 import {
   type AlertSql,
   clampPageSize,
-  enumValueOf,
-  eventOf,
-  idList,
-  insertInto,
+  decodeAlertEvent,
+  decodeEnum,
+  encodeIds,
+  insertStatement,
   optionalField,
   orNull,
   type Row,
@@ -21,78 +21,81 @@ import {
   updateStatement,
 } from './sql.ts'
 
-const INSERT_EVENT = insertInto('delivery_event', ['delivery', 'channel', 'incident', 'kind', 'at_ms', 'key'])
+const INSERT_EVENT = insertStatement('delivery_event', ['delivery', 'channel', 'incident', 'kind', 'at_ms', 'key'])
 
 /** This query skips from one channel to the next in the index, without scanning their deliveries. */
 const SELECT_NEXT_CHANNEL = 'select min(channel) as channel from delivery where channel > ?'
 const COUNT_DELIVERIES = 'select count(*) from delivery where channel = ? and state = ?'
 const SELECT_OLDEST_DELIVERY = 'select created_ms from delivery where channel = ? and state = ? order by id limit 1'
 
-type DeliveryRows = Pick<
+type DeliveryAccessors = Pick<
   AlertRows,
-  'insertDelivery' | 'updateDelivery' | 'deliveries' | 'deliveriesOf' | 'deliveryEvents'
+  'insertDelivery' | 'updateDelivery' | 'deliveries' | 'listNotificationDeliveries' | 'deliveryEvents'
 >
 
-export function deliveryRows(sql: AlertSql): DeliveryRows {
+export function createDeliveryAccessors(sql: AlertSql): DeliveryAccessors {
   return {
     insertDelivery(delivery, events) {
-      const fresh = eventsNewToChannel(sql, delivery.channel, events)
-      if (fresh.length === 0) return undefined
-      const id = sql.insert(INSERT_DELIVERY, ...insertValuesOf(delivery))
-      for (const { incident, kind, atMs, key } of fresh) {
+      const newEvents = filterNewEvents(sql, delivery.channel, events)
+      if (newEvents.length === 0) return undefined
+      const id = sql.insert(INSERT_DELIVERY, ...toInsertValues(delivery))
+      for (const { incident, kind, atMs, key } of newEvents) {
         sql.run(INSERT_EVENT, id, delivery.channel, incident, kind, atMs, key)
       }
       return { ...delivery, id }
     },
     updateDelivery(delivery) {
-      sql.run(UPDATE_DELIVERY, ...updateValuesOf(delivery))
+      sql.run(UPDATE_DELIVERY, ...toUpdateValues(delivery))
     },
     deliveries: (ids) =>
       sql
-        .rows('select * from delivery where id in (select value from json_each(?)) order by id', idList(ids))
-        .map(deliveryOf),
-    deliveriesOf: (notification) =>
-      sql.rows('select * from delivery where notification = ? order by id', notification).map(deliveryOf),
+        .rows('select * from delivery where id in (select value from json_each(?)) order by id', encodeIds(ids))
+        .map(decodeDelivery),
+    listNotificationDeliveries: (notification) =>
+      sql.rows('select * from delivery where notification = ? order by id', notification).map(decodeDelivery),
     deliveryEvents: (id) =>
-      sql.rows('select * from delivery_event where delivery = ? and told_by is null order by id', id).map(eventOf),
+      sql
+        .rows('select * from delivery_event where delivery = ? and told_by is null order by id', id)
+        .map(decodeAlertEvent),
   }
 }
 
 /** Returns the events that have never been queued for this channel, without duplicates. */
-function eventsNewToChannel(sql: AlertSql, channel: string, events: readonly AlertEvent[]): readonly AlertEvent[] {
+function filterNewEvents(sql: AlertSql, channel: string, events: readonly AlertEvent[]): readonly AlertEvent[] {
   const byKey = new Map(events.toReversed().map((event) => [event.key, event]))
-  const known = (key: string) => sql.row('select 1 from delivery_event where key = ? and channel = ?', key, channel)
-  return events.filter((event) => byKey.get(event.key) === event && known(event.key) === undefined)
+  const findEventRow = (key: string) =>
+    sql.row('select 1 from delivery_event where key = ? and channel = ?', key, channel)
+  return events.filter((event) => byKey.get(event.key) === event && findEventRow(event.key) === undefined)
 }
 
 /** Lists deliveries, newest first. Each state is read with its own index scan, and the results are merged here. */
 export function listDeliveries(sql: AlertSql, query: DeliveryQuery): readonly Delivery[] {
   const limit = clampPageSize(query.limit)
-  const before = query.beforeId ?? Number.MAX_SAFE_INTEGER
+  const beforeId = query.beforeId ?? Number.MAX_SAFE_INTEGER
   const { states, channel, incident } = query
-  if (incident !== undefined) return deliveriesOfIncident(sql, incident, query)
+  if (incident !== undefined) return listIncidentDeliveries(sql, incident, query)
   if (states === undefined && channel === undefined) {
-    return sql.rows('select * from delivery where id < ? order by id desc limit ?', before, limit).map(deliveryOf)
+    return sql.rows('select * from delivery where id < ? order by id desc limit ?', beforeId, limit).map(decodeDelivery)
   }
-  const ofChannel = channel === undefined ? '' : 'channel = ? and '
-  const name: SQLInputValue[] = channel === undefined ? [] : [channel]
+  const channelClause = channel === undefined ? '' : 'channel = ? and '
+  const channelParams: SQLInputValue[] = channel === undefined ? [] : [channel]
   return [...new Set(states ?? DELIVERY_STATES)]
     .flatMap((state) =>
       sql.rows(
-        `select * from delivery where ${ofChannel}state = ? and id < ? order by id desc limit ?`,
-        ...name,
+        `select * from delivery where ${channelClause}state = ? and id < ? order by id desc limit ?`,
+        ...channelParams,
         state,
-        before,
+        beforeId,
         limit,
       ),
     )
-    .map(deliveryOf)
+    .map(decodeDelivery)
     .sort((a, b) => b.id - a.id)
     .slice(0, limit)
 }
 
 /** Lists the deliveries of one incident. There are few, so the other filters need no index. */
-function deliveriesOfIncident(sql: AlertSql, incident: number, query: DeliveryQuery): readonly Delivery[] {
+function listIncidentDeliveries(sql: AlertSql, incident: number, query: DeliveryQuery): readonly Delivery[] {
   const { channel = null, states = DELIVERY_STATES, beforeId = Number.MAX_SAFE_INTEGER } = query
   return sql
     .rows(
@@ -104,49 +107,49 @@ function deliveriesOfIncident(sql: AlertSql, incident: number, query: DeliveryQu
       JSON.stringify(states),
       clampPageSize(query.limit),
     )
-    .map(deliveryOf)
+    .map(decodeDelivery)
 }
 
 /**
  * Returns the queue of every channel that has any delivery, sorted by name. Deliveries that are being sent count as
  * queued.
  */
-export function channelQueues(sql: AlertSql): readonly ChannelQueue[] {
+export function listChannelQueues(sql: AlertSql): readonly ChannelQueue[] {
   const channels: string[] = []
   for (let last = ''; ; ) {
     const next: SQLOutputValue | undefined = sql.row(SELECT_NEXT_CHANNEL, last)?.channel
-    if (typeof next !== 'string') return channels.map((channel) => queueOf(sql, channel))
+    if (typeof next !== 'string') return channels.map((channel) => getChannelQueue(sql, channel))
     channels.push(next)
     last = next
   }
 }
 
-function queueOf(sql: AlertSql, channel: string): ChannelQueue {
+function getChannelQueue(sql: AlertSql, channel: string): ChannelQueue {
   const count = (state: DeliveryState) => sql.number(COUNT_DELIVERIES, channel, state) ?? 0
-  const oldest = (['queued', 'sending'] as const).flatMap(
+  const oldestTimes = (['queued', 'sending'] as const).flatMap(
     (state) => sql.number(SELECT_OLDEST_DELIVERY, channel, state) ?? [],
   )
   return {
     channel,
     queued: count('queued') + count('sending'),
     dead: count('dead'),
-    ...optionalField('oldestMs', oldest.length === 0 ? undefined : Math.min(...oldest)),
+    ...optionalField('oldestMs', oldestTimes.length === 0 ? undefined : Math.min(...oldestTimes)),
   }
 }
 
-type QueueRows = Pick<
+type QueueAccessors = Pick<
   AlertRows,
   | 'nextDelivery'
   | 'nextDeliveryMs'
-  | 'requeueSending'
-  | 'queuedAbout'
+  | 'requeueInFlightDeliveries'
+  | 'queuedDeliveriesForIncidents'
   | 'removeDeliveryEvents'
   | 'expiredDeliveries'
-  | 'keyOn'
-  | 'keyState'
+  | 'getChannelDeliveryState'
+  | 'getEventDeliveryState'
 >
 
-export function queueRows(sql: AlertSql): QueueRows {
+export function createQueueAccessors(sql: AlertSql): QueueAccessors {
   return {
     nextDelivery(channel, nowMs) {
       sql.run(
@@ -160,25 +163,26 @@ export function queueRows(sql: AlertSql): QueueRows {
         channel,
         nowMs,
       )
-      return row === undefined ? undefined : deliveryOf(row)
+      return row === undefined ? undefined : decodeDelivery(row)
     },
     nextDeliveryMs: (channel) => nextDeliveryMs(sql, channel),
-    requeueSending: (nowMs) =>
+    requeueInFlightDeliveries: (nowMs) =>
       sql.run(`update delivery set state = 'queued', due_ms = ?, waiting = 0 where state = 'sending'`, nowMs),
-    queuedAbout: (channel, incidents, except, limit) =>
+    queuedDeliveriesForIncidents: (channel, incidents, excludedId, limit) =>
       sql
         .rows(
           `select * from delivery where state = 'queued' and id <> ? and id in (
              select delivery from delivery_event
              where incident in (select value from json_each(?)) and channel = ? and told_by is null
            ) order by id limit ?`,
-          except,
-          idList(incidents),
+          excludedId,
+          encodeIds(incidents),
           channel,
           clampPageSize(limit),
         )
-        .map(deliveryOf),
-    removeDeliveryEvents: (delivery, incidents, into) => removeDeliveryEvents(sql, delivery, incidents, into),
+        .map(decodeDelivery),
+    removeDeliveryEvents: (delivery, incidents, targetDelivery) =>
+      removeDeliveryEvents(sql, delivery, incidents, targetDelivery),
     expiredDeliveries: (nowMs, limit) =>
       sql
         .rows(
@@ -186,45 +190,50 @@ export function queueRows(sql: AlertSql): QueueRows {
           nowMs,
           clampPageSize(limit),
         )
-        .map(deliveryOf),
-    keyOn: (channel, key) => keyOn(sql, channel, key),
-    keyState: (key) => keyState(sql, key),
+        .map(decodeDelivery),
+    getChannelDeliveryState: (channel, key) => getChannelEventState(sql, channel, key),
+    getEventDeliveryState: (key) => getEventDeliveryState(sql, key),
   }
 }
 
 function nextDeliveryMs(sql: AlertSql, channel: string): number | undefined {
-  const earliest = [0, 1].map((waiting) =>
+  const dueTimes = [0, 1].map((waiting) =>
     sql.number(
       `select min(due_ms) from delivery where channel = ? and state = 'queued' and waiting = ?`,
       channel,
       waiting,
     ),
   )
-  return earliest.reduce((a, b) => (a === undefined || (b !== undefined && b < a) ? b : a))
+  return dueTimes.reduce((a, b) => (a === undefined || (b !== undefined && b < a) ? b : a))
 }
 
 /**
  * Marks events as covered by another delivery. The rows are kept, so that the events are not queued for the channel
  * again and their state follows that of the other delivery.
  */
-function removeDeliveryEvents(sql: AlertSql, delivery: number, incidents: readonly number[], into = 0): number {
-  const about = idList(incidents)
+function removeDeliveryEvents(
+  sql: AlertSql,
+  delivery: number,
+  incidents: readonly number[],
+  targetDelivery = 0,
+): number {
+  const incidentIds = encodeIds(incidents)
   sql.run(
     'update delivery_event set told_by = ? where delivery = ? and told_by is null and incident in (select value from json_each(?))',
-    into,
+    targetDelivery,
     delivery,
-    about,
+    incidentIds,
   )
   sql.run(
     'update delivery_event set told_by = ? where told_by = ? and incident in (select value from json_each(?))',
-    into,
+    targetDelivery,
     delivery,
-    about,
+    incidentIds,
   )
   return sql.number('select count(*) from delivery_event where delivery = ? and told_by is null', delivery) ?? 0
 }
 
-function keyOn(sql: AlertSql, channel: string, key: string): Delivery['state'] | undefined {
+function getChannelEventState(sql: AlertSql, channel: string, key: string): Delivery['state'] | undefined {
   const row = sql.row(
     `select told_by, (select state from delivery where id = coalesce(told_by, delivery_event.delivery)) as state
      from delivery_event where key = ? and channel = ?`,
@@ -240,7 +249,7 @@ function keyOn(sql: AlertSql, channel: string, key: string): Delivery['state'] |
  * doubtful cases, including deliveries that failed permanently or were dropped, the result is `unknown` and the peer
  * delivers the event too.
  */
-function keyState(sql: AlertSql, key: string): 'delivered' | 'held' | 'unknown' {
+function getEventDeliveryState(sql: AlertSql, key: string): 'delivered' | 'held' | 'unknown' {
   const states = sql
     .rows(
       'select delivery.state from delivery_event join delivery on delivery.id = coalesce(told_by, delivery) where key = ?',
@@ -249,14 +258,14 @@ function keyState(sql: AlertSql, key: string): 'delivered' | 'held' | 'unknown' 
     .map((row) => row.state)
   if (states.includes('delivered')) return 'delivered'
   if (states.includes('queued') || states.includes('sending')) return 'held'
-  const waits =
+  const pendingRow =
     sql.row('select 1 from held where key = ? limit 1', key) ??
     sql.row(
       `select 1 from notification_event join notification on notification.id = notification
        where key = ? and notification.state = 'open' limit 1`,
       key,
     )
-  return waits === undefined ? 'unknown' : 'held'
+  return pendingRow === undefined ? 'unknown' : 'held'
 }
 
 /** The columns that never change after a delivery is created. */
@@ -278,24 +287,24 @@ const MUTABLE_COLUMNS = [
   'error_sentence',
   'delivered_ms',
 ]
-const INSERT_DELIVERY = insertInto('delivery', [...IMMUTABLE_COLUMNS, ...MUTABLE_COLUMNS])
+const INSERT_DELIVERY = insertStatement('delivery', [...IMMUTABLE_COLUMNS, ...MUTABLE_COLUMNS])
 const UPDATE_DELIVERY = updateStatement('delivery', MUTABLE_COLUMNS)
 
 /** Returns the values for `INSERT_DELIVERY`. The `waiting` column is set only if the delivery is not due yet. */
-function insertValuesOf(delivery: WithoutId<Delivery>): SQLInputValue[] {
+function toInsertValues(delivery: WithoutId<Delivery>): SQLInputValue[] {
   const { notification, channel, receiver, createdMs, dueMs } = delivery
-  return [notification, channel, receiver, createdMs, ...mutableValues(delivery, dueMs > createdMs)]
+  return [notification, channel, receiver, createdMs, ...toMutableValues(delivery, dueMs > createdMs)]
 }
 
 /**
  * Returns the values for `UPDATE_DELIVERY`, including the ID. The `waiting` column is always set, and is cleared by the
  * next query that finds that the delivery is due.
  */
-function updateValuesOf(delivery: Delivery): SQLInputValue[] {
-  return [...mutableValues(delivery, true), delivery.id]
+function toUpdateValues(delivery: Delivery): SQLInputValue[] {
+  return [...toMutableValues(delivery, true), delivery.id]
 }
 
-function mutableValues(delivery: WithoutId<Delivery>, waiting: boolean): SQLInputValue[] {
+function toMutableValues(delivery: WithoutId<Delivery>, waiting: boolean): SQLInputValue[] {
   return [
     delivery.step,
     delivery.severity,
@@ -315,16 +324,16 @@ function mutableValues(delivery: WithoutId<Delivery>, waiting: boolean): SQLInpu
   ]
 }
 
-function deliveryOf(row: Row): Delivery {
+function decodeDelivery(row: Row): Delivery {
   return {
     id: row.id as number,
     notification: row.notification as number,
     channel: row.channel as string,
     receiver: row.receiver as string,
     step: row.step as number,
-    severity: enumValueOf(ALERT_SEVERITIES, row.severity, 'critical'),
+    severity: decodeEnum(ALERT_SEVERITIES, row.severity, 'critical'),
     priority: row.priority as number,
-    state: enumValueOf(DELIVERY_STATES, row.state, 'dead'),
+    state: decodeEnum(DELIVERY_STATES, row.state, 'dead'),
     createdMs: row.created_ms as number,
     dueMs: row.due_ms as number,
     expiresMs: row.expires_ms as number,
@@ -333,12 +342,12 @@ function deliveryOf(row: Row): Delivery {
     digest: row.digest === 1,
     ...optionalField('progress', row.progress as string | null),
     ...optionalField('frozen', row.frozen as string | null),
-    ...optionalField('lastError', errorOf(row)),
+    ...optionalField('lastError', decodeLastError(row)),
     ...optionalField('deliveredMs', row.delivered_ms as number | null),
   }
 }
 
-function errorOf(row: Row): Delivery['lastError'] {
+function decodeLastError(row: Row): Delivery['lastError'] {
   if (row.error_code === null) return undefined
   return { code: row.error_code as string, sentence: (row.error_sentence ?? '') as string }
 }

@@ -2,7 +2,7 @@ import fc from 'fast-check'
 import { expect, test } from 'vitest'
 import { type AlertEvent, DELIVERY_STATES, type Delivery } from '../../core/alert-catalog/types.ts'
 import type { AlertRows } from '../../ports/alert-store.ts'
-import { alertsInMemory, delivery, openAlertStore, transactOrThrow } from './samples.ts'
+import { delivery, openAlertStore, openInMemoryAlertStore, transactOrThrow } from './samples.ts'
 
 const CHANNELS = ['discord', 'ntfy'] as const
 const channel = fc.constantFrom(...CHANNELS)
@@ -69,7 +69,7 @@ class Model {
     return this.all.map((one) => one.delivery).filter((one) => one.channel === channelName && one.state === 'queued')
   }
 
-  keyState(key: string): string {
+  getEventDeliveryState(key: string): string {
     const states = this.all.flatMap(({ delivery: own, events, taken }) => {
       const into = taken.get(key)
       if (into !== undefined) return this.all.find((one) => one.delivery.id === into)?.delivery.state ?? []
@@ -105,7 +105,7 @@ function merge(rows: AlertRows, model: Model, nth: number, about: readonly numbe
   const into = model.all[nth % model.all.length]
   if (into === undefined) return
   const { channel: of, id } = into.delivery
-  const found = rows.queuedAbout(of, about, id, 100)
+  const found = rows.queuedDeliveriesForIncidents(of, about, id, 100)
   const expected = model.all.filter(
     (one) =>
       one.delivery.channel === of &&
@@ -151,7 +151,7 @@ function act(rows: AlertRows, model: Model, one: Step): void {
     case 'restart': {
       const sending = model.all.filter((known) => known.delivery.state === 'sending')
       for (const known of sending) known.delivery = { ...known.delivery, state: 'queued', dueMs: one.nowMs }
-      expect(rows.requeueSending(one.nowMs)).toBe(sending.length)
+      expect(rows.requeueInFlightDeliveries(one.nowMs)).toBe(sending.length)
     }
   }
 }
@@ -165,7 +165,8 @@ function compare(rows: AlertRows, model: Model): void {
     expect(rows.deliveries([one.id])).toEqual([one])
     expect(rows.deliveryEvents(one.id)).toEqual(events)
   }
-  for (let key = 0; key < 16; key += 1) expect(rows.keyState(`key ${key}`)).toBe(model.keyState(`key ${key}`))
+  for (let key = 0; key < 16; key += 1)
+    expect(rows.getEventDeliveryState(`key ${key}`)).toBe(model.getEventDeliveryState(`key ${key}`))
   const expired = model.all
     .map((known) => known.delivery)
     .filter((one) => one.state === 'queued' && one.expiresMs <= 10)
@@ -176,7 +177,7 @@ function compare(rows: AlertRows, model: Model): void {
 test('the queue matches a list model: ordered by priority and age, with no duplicate key in a channel', () => {
   fc.assert(
     fc.property(fc.array(step, { maxLength: 40 }), (steps) => {
-      const { alerts, database } = alertsInMemory()
+      const { alerts, database } = openInMemoryAlertStore()
       const model = new Model()
       let store = alerts
       for (const one of steps) {

@@ -3,14 +3,14 @@ import { beforeEach, describe, expect, test } from 'vitest'
 import type { AlertRows } from '../../ports/alert-store.ts'
 import type { SqliteAlertStore } from './alert-store.ts'
 import {
-  alertsInMemory,
   delivery,
   eventForIncident,
   heldEvent,
   incident,
-  note,
   notification,
   openAlertStore,
+  openInMemoryAlertStore,
+  sampleNote,
   transactOrThrow,
 } from './samples.ts'
 
@@ -18,7 +18,7 @@ const DAY = 86_400_000
 let alerts: SqliteAlertStore
 let database: DatabaseSync
 beforeEach(() => {
-  ;({ alerts, database } = alertsInMemory())
+  ;({ alerts, database } = openInMemoryAlertStore())
 })
 const rows = <T>(work: (all: AlertRows) => T): T => transactOrThrow(alerts, work)
 const restart = () => {
@@ -102,7 +102,7 @@ async function makeAll(ms: number, source: 'own' | 'alertmanager'): Promise<void
     const muted = { by: 'silence', id: 1, sinceMs: ms } as const
     const all4 = { startsMs: ms, endsMs: ms, updatedMs: ms, remindAtMs: ms }
     all.insertIncident(incident(`f${ms}`, { ...all4, source, acknowledged, muted }))
-    all.addTimeline([{ incident: 1, atMs: ms, kind: 'fired', sentence: 's' }])
+    all.addTimelineEntries([{ incident: 1, atMs: ms, kind: 'fired', sentence: 's' }])
     all.insertSilence({ matchers: [], startsMs: ms, endsMs: ms, by: 'b', comment: '' })
     all.hold(heldEvent(`k${ms}`, { atMs: ms, heldAtMs: ms, dueMs: ms }))
     const events = [eventForIncident(1, { atMs: ms, key: `e${ms}` })]
@@ -110,7 +110,7 @@ async function makeAll(ms: number, source: 'own' | 'alertmanager'): Promise<void
     all.insertDelivery(delivery({ createdMs: ms, dueMs: ms, expiresMs: ms, deliveredMs: ms }), events)
     all.putMessage('discord', `r${ms}`, [1], ms)
   })
-  await alerts.accept([note], ms)
+  await alerts.accept([sampleNote], ms)
 }
 
 describe('after a jump of the clock', () => {
@@ -151,7 +151,7 @@ describe('after a jump of the clock', () => {
       { updated_ms: before, starts_ms: before },
       { updated_ms: before + 10_000, starts_ms: before + 10_000 },
     ])
-    const held = rows((all) => all.dueHeld(Number.MAX_SAFE_INTEGER, 10)).map(({ dueMs }) => dueMs)
+    const held = rows((all) => all.dueHeldEvents(Number.MAX_SAFE_INTEGER, 10)).map(({ dueMs }) => dueMs)
     expect(held).toEqual([before, before + 10_000])
   })
 
@@ -169,7 +169,7 @@ describe('after a jump of the clock', () => {
     expect(rows((all) => all.nextDeliveryMs('discord'))).toBe(2_000)
     expect(rows((all) => all.silences(0)).map(({ endsMs }) => endsMs)).toEqual([2_000])
     expect(rows((all) => all.dueNotifications(2_000, 9))).toHaveLength(1)
-    expect(rows((all) => all.remindersDue(2_000, 9))).toHaveLength(1)
+    expect(rows((all) => all.incidentsDueForReminder(2_000, 9))).toHaveLength(1)
     expect(rows((all) => all.nextDelivery('discord', 2_000))?.id).toBe(1)
   })
 
@@ -180,7 +180,7 @@ describe('after a jump of the clock', () => {
       all.shiftTimes(1_000, -9_000)
     })
     expect(rows((all) => all.nextDueMs(0))).toBe(500)
-    expect(rows((all) => all.dueHeld(1_000, 10)).map(({ key }) => key)).toEqual(['b', 'a'])
+    expect(rows((all) => all.dueHeldEvents(1_000, 10)).map(({ key }) => key)).toEqual(['b', 'a'])
   })
 })
 
@@ -196,11 +196,11 @@ describe('clamping due times', () => {
       all.insertDelivery(delivery({ dueMs: far, createdMs: 0, expiresMs: far + DAY }), [eventForIncident(2)])
       all.insertDelivery(delivery({ dueMs: far, state: 'dead' }), [eventForIncident(3)])
       all.insertSilence({ matchers: [], startsMs: 0, endsMs: far, by: 'b', comment: '' })
-      all.clampDue(1_000, { deliveryMs: DAY, heldMs: DAY, quietMs: DAY, stepMs: DAY, reminderMs: DAY })
+      all.clampDueTimes(1_000, { deliveryMs: DAY, heldMs: DAY, quietMs: DAY, stepMs: DAY, reminderMs: DAY })
     })
-    expect(rows((all) => all.dueHeld(1_000, 10)).map(({ key }) => key)).toEqual(['far'])
+    expect(rows((all) => all.dueHeldEvents(1_000, 10)).map(({ key }) => key)).toEqual(['far'])
     expect(rows((all) => all.dueNotifications(1_000, 10))).toHaveLength(1)
-    expect(rows((all) => all.remindersDue(1_000, 10))).toHaveLength(1)
+    expect(rows((all) => all.incidentsDueForReminder(1_000, 10))).toHaveLength(1)
     expect(rows((all) => all.deliveries([1, 2, 3])).map(({ dueMs, expiresMs }) => [dueMs, expiresMs > far])).toEqual([
       [1_000, true],
       [1_000, true],
@@ -216,9 +216,9 @@ describe('clamping due times', () => {
       all.hold(heldEvent('morning', { group: 'b', why: 'quiet-hours', dueMs: 5_000 }))
       all.insertNotification(notification({ nextStepMs: 5_000 }), [])
       all.insertDelivery(delivery({ dueMs: 5_000, createdMs: 0 }), [eventForIncident(1)])
-      all.clampDue(1_000, { deliveryMs: 0, heldMs: 3_000, quietMs: DAY, stepMs: 4_000, reminderMs: DAY })
+      all.clampDueTimes(1_000, { deliveryMs: 0, heldMs: 3_000, quietMs: DAY, stepMs: 4_000, reminderMs: DAY })
     })
-    expect(rows((all) => all.dueHeld(1_000, 10)).map(({ key }) => key)).toEqual(['group'])
+    expect(rows((all) => all.dueHeldEvents(1_000, 10)).map(({ key }) => key)).toEqual(['group'])
     expect(rows((all) => all.dueNotifications(1_000, 10))).toEqual([])
     expect(rows((all) => all.nextDelivery('discord', 1_000))?.id).toBe(1)
   })

@@ -45,7 +45,7 @@ const LOCAL_TIME_COLUMNS = {
  * Selects the incidents whose start and end times come from this machine's clock. Alerts from a webhook carry the
  * sender's times.
  */
-const IS_LOCAL_SOURCE = `source in ('own', 'deadman', 'drill', 'test')`
+const LOCAL_SOURCE_CONDITION = `source in ('own', 'deadman', 'drill', 'test')`
 
 /** Shifts the due times of rows that predate this process, because they may have been set while the clock was ahead. */
 const SHIFT_OLDER_DUE_TIMES = {
@@ -55,20 +55,20 @@ const SHIFT_OLDER_DUE_TIMES = {
   silence: 'update silence set ends_ms = ends_ms + ? where ends_ms >= ? and id <= ?',
 } as const
 
-export function dueTimeRows(sql: AlertSql): Pick<AlertRows, 'nextDueMs' | 'shiftTimes' | 'clampDue'> {
-  const before = lastIds(sql)
+export function createDueTimeAccessors(sql: AlertSql): Pick<AlertRows, 'nextDueMs' | 'shiftTimes' | 'clampDueTimes'> {
+  const initialMaxIds = readMaxIds(sql)
   return {
     nextDueMs(nowMs) {
       const times = [
         ...NEXT_DUE_QUERIES.map((query) => sql.number(query)),
         ...NEXT_SILENCE_QUERIES.map((query) => sql.number(query, nowMs)),
       ]
-      const known = times.filter((time) => time !== undefined)
-      return known.length === 0 ? undefined : Math.min(...known)
+      const dueTimes = times.filter((time) => time !== undefined)
+      return dueTimes.length === 0 ? undefined : Math.min(...dueTimes)
     },
-    shiftTimes: (sinceMs, byMs) => shiftTimes(sql, before, sinceMs, byMs),
-    clampDue(nowMs, max) {
-      const clamp = ([what, statement]: ClampStatement) => sql.run(statement, nowMs, nowMs + max[what])
+    shiftTimes: (sinceMs, byMs) => shiftTimes(sql, initialMaxIds, sinceMs, byMs),
+    clampDueTimes(nowMs, limits) {
+      const clamp = ([limitKey, statement]: ClampStatement) => sql.run(statement, nowMs, nowMs + limits[limitKey])
       CLAMP_STATEMENTS.forEach(clamp)
       if (HELD_EVENT_CLAMP_STATEMENTS.map(clamp).some((changed) => changed > 0)) refreshGroupDueTimes(sql)
     },
@@ -81,25 +81,33 @@ type Table = keyof typeof LOCAL_TIME_COLUMNS
  * Returns the highest row ID of each table at the time the database was opened. A clock jump can only be detected while
  * this process runs. These IDs distinguish the rows that this process wrote from older rows, however large the jump is.
  */
-function lastIds(sql: AlertSql): Readonly<Record<Table, number>> {
-  const last = Object.keys(LOCAL_TIME_COLUMNS).map((table) => [table, sql.number(`select max(id) from ${table}`) ?? 0])
-  return Object.fromEntries(last) as Record<Table, number>
+function readMaxIds(sql: AlertSql): Readonly<Record<Table, number>> {
+  const entries = Object.keys(LOCAL_TIME_COLUMNS).map((table) => [
+    table,
+    sql.number(`select max(id) from ${table}`) ?? 0,
+  ])
+  return Object.fromEntries(entries) as Record<Table, number>
 }
 
-function shiftTimes(sql: AlertSql, before: Readonly<Record<Table, number>>, sinceMs: number, byMs: number): void {
+function shiftTimes(
+  sql: AlertSql,
+  initialMaxIds: Readonly<Record<Table, number>>,
+  sinceMs: number,
+  byMs: number,
+): void {
   for (const [table, columns] of Object.entries(LOCAL_TIME_COLUMNS) as [Table, readonly string[]][]) {
     for (const column of columns) {
       const shift = `update ${table} set ${column} = ${column} + ? where id > ? and ${column} >= ?`
-      sql.run(shift, byMs, before[table], sinceMs)
+      sql.run(shift, byMs, initialMaxIds[table], sinceMs)
     }
   }
   for (const column of ['starts_ms', 'ends_ms']) {
-    const shift = `update incident set ${column} = ${column} + ? where id > ? and ${column} >= ? and ${IS_LOCAL_SOURCE}`
-    sql.run(shift, byMs, before.incident, sinceMs)
+    const shift = `update incident set ${column} = ${column} + ? where id > ? and ${column} >= ? and ${LOCAL_SOURCE_CONDITION}`
+    sql.run(shift, byMs, initialMaxIds.incident, sinceMs)
   }
   if (byMs < 0) {
     for (const [table, shift] of Object.entries(SHIFT_OLDER_DUE_TIMES))
-      sql.run(shift, byMs, sinceMs, before[table as Table])
+      sql.run(shift, byMs, sinceMs, initialMaxIds[table as Table])
   }
   refreshGroupDueTimes(sql)
 }

@@ -8,14 +8,14 @@ import {
   type AlertSql,
   clampPageSize,
   type DecodeFailure,
-  idList,
-  isTextRecord,
+  encodeIds,
+  isStringRecord,
   parseJsonColumn,
   type Row,
 } from './sql.ts'
 
 /** Adds one row to the inbox inside the caller's transaction. `json` must come from `encodeIncoming`. */
-export function putIntoInbox(sql: AlertSql, json: string, receivedMs: number): void {
+export function insertInboxRow(sql: AlertSql, json: string, receivedMs: number): void {
   sql.run('insert into inbox (received_ms, incoming) values (?, ?)', receivedMs, json)
 }
 
@@ -23,24 +23,29 @@ export function inboxSize(sql: AlertSql): number {
   return sql.number('select count(*) from inbox indexed by inbox_ids') ?? 0
 }
 
-export function inboxRows(sql: AlertSql): Pick<AlertRows, 'inbox' | 'removeInbox'> {
+export function createInboxAccessors(sql: AlertSql): Pick<AlertRows, 'inbox' | 'removeInboxRows'> {
   return {
     inbox: (limit) =>
-      sql.readable('inbox', inboxRow, 'select * from inbox where id > 0 order by id limit ?', clampPageSize(limit)),
-    removeInbox(ids) {
-      sql.run('delete from inbox where id in (select value from json_each(?))', idList(ids))
+      sql.readable(
+        'inbox',
+        decodeInboxRow,
+        'select * from inbox where id > 0 order by id limit ?',
+        clampPageSize(limit),
+      ),
+    removeInboxRows(ids) {
+      sql.run('delete from inbox where id in (select value from json_each(?))', encodeIds(ids))
     },
   }
 }
 
-function inboxRow(row: Row): InboxRow | DecodeFailure {
+function decodeInboxRow(row: Row): InboxRow | DecodeFailure {
   const decoded = decodeIncoming(row.incoming)
   if ('unreadable' in decoded) return decoded
   return { id: row.id as number, receivedMs: row.received_ms as number, incoming: decoded.incoming }
 }
 
 /** These schemas check the fields that the dispatcher relies on. Unknown fields are preserved. */
-const labels = z.custom<Labels>(isTextRecord)
+const labelsSchema = z.custom<Labels>(isStringRecord)
 const incomingSchema = z
   .array(
     z.discriminatedUnion('kind', [
@@ -49,8 +54,8 @@ const incomingSchema = z
         source: z.enum(ALERT_SOURCES),
         status: z.enum(['firing', 'resolved', 'notice']),
         fingerprint: z.string(),
-        labels,
-        annotations: labels,
+        labels: labelsSchema,
+        annotations: labelsSchema,
         severity: z.enum(ALERT_SEVERITIES),
         startsMs: z.number(),
         endsMs: z.number().optional(),
@@ -74,13 +79,11 @@ const schemaAcceptsAll: readonly InboxItem[] extends z.input<typeof incomingSche
 void schemaAcceptsAll
 
 /** Encodes alerts as one inbox row. Data that could not be read back is rejected before it is acknowledged. */
-export function encodeIncoming(
-  together: readonly InboxItem[],
-): { readonly json: string } | { readonly invalid: string } {
-  const reason = validationError(together)
+export function encodeIncoming(items: readonly InboxItem[]): { readonly json: string } | { readonly invalid: string } {
+  const reason = validationError(items)
   if (reason !== undefined) return { invalid: reason }
   try {
-    return { json: JSON.stringify(together) }
+    return { json: JSON.stringify(items) }
   } catch (error) {
     // The value is nested too deeply or cannot be serialized as JSON.
     return { invalid: error instanceof Error ? error.message : String(error) }
@@ -107,11 +110,11 @@ type PendingRow = {
 }
 
 /** The size of a transaction is limited, so that the engine's commits never wait behind a long one. */
-const MAX_ROWS = 1_000
-const MAX_CHARACTERS = 4_000_000
+const MAX_BATCH_ROWS = 1_000
+const MAX_BATCH_CHARACTERS = 4_000_000
 /** Beyond these limits, callers are rejected at once, because a retry is better than a long wait. */
-const MAX_WAITING_ROWS = 10_000
-const MAX_WAITING_CHARACTERS = 64_000_000
+const MAX_PENDING_ROWS = 10_000
+const MAX_PENDING_CHARACTERS = 64_000_000
 
 /**
  * Writes all rows that arrive in one event loop iteration in a single transaction. One disk sync per row would limit
@@ -119,8 +122,8 @@ const MAX_WAITING_CHARACTERS = 64_000_000
  */
 export class GroupCommit {
   readonly #write: (rows: readonly PendingRow[]) => CommitOutcome
-  #waiting: PendingRow[] = []
-  #characters = 0
+  #pendingRows: PendingRow[] = []
+  #pendingCharacters = 0
   #scheduled = false
 
   constructor(write: (rows: readonly { readonly json: string; readonly receivedMs: number }[]) => CommitOutcome) {
@@ -128,20 +131,23 @@ export class GroupCommit {
   }
 
   add(json: string, receivedMs: number): Promise<CommitOutcome> {
-    if (this.#waiting.length >= MAX_WAITING_ROWS || this.#characters + json.length > MAX_WAITING_CHARACTERS) {
-      const waiting = `${this.#waiting.length} requests (${this.#characters} characters) are waiting to be written`
-      return Promise.resolve(failure('busy', `The alert queue is full: ${waiting}. Try again later.`))
+    if (
+      this.#pendingRows.length >= MAX_PENDING_ROWS ||
+      this.#pendingCharacters + json.length > MAX_PENDING_CHARACTERS
+    ) {
+      const backlogText = `${this.#pendingRows.length} requests (${this.#pendingCharacters} characters) are waiting to be written`
+      return Promise.resolve(failure('busy', `The alert queue is full: ${backlogText}. Try again later.`))
     }
     const { promise, resolve } = Promise.withResolvers<CommitOutcome>()
-    this.#waiting.push({ json, receivedMs, answer: resolve })
-    this.#characters += json.length
+    this.#pendingRows.push({ json, receivedMs, answer: resolve })
+    this.#pendingCharacters += json.length
     this.#schedule()
     return promise
   }
 
   /** Writes all pending rows immediately. */
   flush(): void {
-    while (this.#waiting.length > 0) this.#writeGroup()
+    while (this.#pendingRows.length > 0) this.#writeGroup()
   }
 
   #schedule(): void {
@@ -149,8 +155,8 @@ export class GroupCommit {
     this.#scheduled = true
     setImmediate(() => {
       this.#scheduled = false
-      if (this.#waiting.length > 0) this.#writeGroup()
-      if (this.#waiting.length > 0) this.#schedule()
+      if (this.#pendingRows.length > 0) this.#writeGroup()
+      if (this.#pendingRows.length > 0) this.#schedule()
     })
   }
 
@@ -163,12 +169,12 @@ export class GroupCommit {
   #takeGroup(): readonly PendingRow[] {
     let count = 0
     let characters = 0
-    for (const { json } of this.#waiting) {
-      if (count === MAX_ROWS || (count > 0 && characters + json.length > MAX_CHARACTERS)) break
+    for (const { json } of this.#pendingRows) {
+      if (count === MAX_BATCH_ROWS || (count > 0 && characters + json.length > MAX_BATCH_CHARACTERS)) break
       count += 1
       characters += json.length
     }
-    this.#characters -= characters
-    return this.#waiting.splice(0, count)
+    this.#pendingCharacters -= characters
+    return this.#pendingRows.splice(0, count)
   }
 }

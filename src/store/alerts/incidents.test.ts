@@ -2,11 +2,11 @@ import { beforeEach, describe, expect, test } from 'vitest'
 import type { Incident } from '../../core/alert-catalog/types.ts'
 import type { AlertRows, WithoutId } from '../../ports/alert-store.ts'
 import type { SqliteAlertStore } from './alert-store.ts'
-import { alertsInMemory, incident, transactOrThrow } from './samples.ts'
+import { incident, openInMemoryAlertStore, transactOrThrow } from './samples.ts'
 
 let alerts: SqliteAlertStore
 beforeEach(() => {
-  alerts = alertsInMemory().alerts
+  alerts = openInMemoryAlertStore().alerts
 })
 const rows = <T>(work: (all: AlertRows) => T): T => transactOrThrow(alerts, work)
 const insert = (...some: WithoutId<Incident>[]) => rows((all) => some.map((one) => all.insertIncident(one)))
@@ -96,7 +96,7 @@ describe('incident queries', () => {
       about('d', { host: 'pve1' }, { source: 'alertmanager' }),
       about('e', { host: 'pve1' }, { status: 'resolved' }),
     )
-    const found = (of: { host?: string; device?: string }) => ids(rows((all) => all.ownIncidentsAbout(of)))
+    const found = (of: { host?: string; device?: string }) => ids(rows((all) => all.findWatchdogIncidents(of)))
     expect(found({ host: 'pve1' })).toEqual([1, 3])
     expect(found({ device: 'strip' })).toEqual([2, 3])
     expect(found({ host: 'pve1', device: 'strip' })).toEqual([1, 2, 3])
@@ -133,9 +133,9 @@ describe('incident queries', () => {
       incident('h', { told: true }),
       incident('i', { ...due, remindAtMs: 80 }),
     )
-    expect(ids(rows((all) => all.remindersDue(100, 10)))).toEqual([9, 1, 2])
-    expect(ids(rows((all) => all.remindersDue(100, 1)))).toEqual([9])
-    expect(ids(rows((all) => all.remindersDue(79, 10)))).toEqual([])
+    expect(ids(rows((all) => all.incidentsDueForReminder(100, 10)))).toEqual([9, 1, 2])
+    expect(ids(rows((all) => all.incidentsDueForReminder(100, 1)))).toEqual([9])
+    expect(ids(rows((all) => all.incidentsDueForReminder(79, 10)))).toEqual([])
   })
 
   test('incidents are listed newest first, by status and by page', () => {
@@ -154,9 +154,9 @@ describe('the timeline', () => {
 
   test('the timeline returns the newest entries of one incident, oldest first', () => {
     rows((all) => {
-      all.addTimeline([line(1, 'a'), line(2, 'other'), { ...line(1, 'b'), kind: 'sent' }])
-      all.addTimeline([line(1, 'c')])
-      all.addTimeline([])
+      all.addTimelineEntries([line(1, 'a'), line(2, 'other'), { ...line(1, 'b'), kind: 'sent' }])
+      all.addTimelineEntries([line(1, 'c')])
+      all.addTimelineEntries([])
     })
     expect(rows((all) => all.timeline(1, 10))).toEqual([line(1, 'a'), { ...line(1, 'b'), kind: 'sent' }, line(1, 'c')])
     expect(rows((all) => all.timeline(1, 2)).map(({ sentence }) => sentence)).toEqual(['b', 'c'])
@@ -165,9 +165,9 @@ describe('the timeline', () => {
 
   test('the timeline of a long incident is bounded without affecting others', () => {
     rows((all) => {
-      all.addTimeline([line(2, 'mine')])
+      all.addTimelineEntries([line(2, 'mine')])
       for (let part = 0; part < 3; part += 1) {
-        all.addTimeline(Array.from({ length: 500 }, (_, index) => line(1, `${part * 500 + index}`)))
+        all.addTimelineEntries(Array.from({ length: 500 }, (_, index) => line(1, `${part * 500 + index}`)))
       }
     })
     const kept = rows((all) => all.timeline(1, 10_000)).map(({ sentence }) => sentence)

@@ -12,10 +12,10 @@ import {
   type AlertSql,
   clampPageSize,
   type DecodeFailure,
-  enumValueOf,
-  idList,
-  insertInto,
-  isTextRecord,
+  decodeEnum,
+  encodeIds,
+  insertStatement,
+  isStringRecord,
   optionalField,
   orNull,
   parseJsonColumn,
@@ -47,60 +47,60 @@ const COLUMNS = [
   'host',
   'device',
 ]
-const INSERT = insertInto('incident', [...COLUMNS, 'made_ms'])
+const INSERT = insertStatement('incident', [...COLUMNS, 'made_ms'])
 const UPDATE = updateStatement('incident', COLUMNS)
-const REMINDERS_DUE = `indexed by incident_reminder
+const REMINDERS_DUE_CLAUSE = `indexed by incident_reminder
   where status = 'firing' and told = 1 and acknowledged_by is null and muted_by is null and remind_at_ms <= ?
   order by remind_at_ms, id limit ?`
 const STATUSES = ['firing', 'resolved', 'notice'] as const
 
-type IncidentRows = Pick<
+type IncidentAccessors = Pick<
   AlertRows,
   | 'firingIncident'
   | 'lastIncident'
   | 'incidents'
   | 'firingIncidents'
-  | 'ownIncidentsAbout'
+  | 'findWatchdogIncidents'
   | 'mutedIncidents'
-  | 'remindersDue'
+  | 'incidentsDueForReminder'
   | 'insertIncident'
   | 'updateIncident'
   | 'countInhibitedBy'
 >
 
-export function incidentRows(sql: AlertSql): IncidentRows {
-  const some = (rest: string, ...values: SQLInputValue[]) =>
-    sql.readable('incident', incidentOf, `select * from incident ${rest}`, ...values)
-  const ownAbout = (label: 'host' | 'device', name: string | undefined) =>
+export function createIncidentAccessors(sql: AlertSql): IncidentAccessors {
+  const select = (clauses: string, ...values: SQLInputValue[]) =>
+    sql.readable('incident', decodeIncident, `select * from incident ${clauses}`, ...values)
+  const selectOwnByLabel = (label: 'host' | 'device', name: string | undefined) =>
     name === undefined
       ? []
-      : some(
+      : select(
           `indexed by incident_own_by_${label} where status = 'firing' and source = 'own' and ${label} = ? order by id`,
           name,
         )
   return {
     firingIncident: (fingerprint) =>
-      some(`indexed by incident_firing where fingerprint = ? and status = 'firing'`, fingerprint)[0],
-    lastIncident: (fingerprint) => some('where fingerprint = ? order by id desc limit 1', fingerprint)[0],
-    incidents: (ids) => some('where id in (select value from json_each(?)) order by id', idList(ids)),
+      select(`indexed by incident_firing where fingerprint = ? and status = 'firing'`, fingerprint)[0],
+    lastIncident: (fingerprint) => select('where fingerprint = ? order by id desc limit 1', fingerprint)[0],
+    incidents: (ids) => select('where id in (select value from json_each(?)) order by id', encodeIds(ids)),
     firingIncidents: (afterId, limit) =>
-      some(`where status = 'firing' and id > ? order by id limit ?`, afterId, clampPageSize(limit)),
-    ownIncidentsAbout({ host, device }) {
-      const both = [...ownAbout('host', host), ...ownAbout('device', device)]
-      return [...new Map(both.map((incident) => [incident.id, incident])).values()].sort((a, b) => a.id - b.id)
+      select(`where status = 'firing' and id > ? order by id limit ?`, afterId, clampPageSize(limit)),
+    findWatchdogIncidents({ host, device }) {
+      const matches = [...selectOwnByLabel('host', host), ...selectOwnByLabel('device', device)]
+      return [...new Map(matches.map((incident) => [incident.id, incident])).values()].sort((a, b) => a.id - b.id)
     },
     mutedIncidents: (afterId, limit) =>
-      some(
+      select(
         `indexed by incident_muted where status = 'firing' and muted_by is not null and id > ? order by id limit ?`,
         afterId,
         clampPageSize(limit),
       ),
-    remindersDue: (nowMs, limit) => some(REMINDERS_DUE, nowMs, clampPageSize(limit)),
+    incidentsDueForReminder: (nowMs, limit) => select(REMINDERS_DUE_CLAUSE, nowMs, clampPageSize(limit)),
     insertIncident(incident) {
-      return { ...incident, id: sql.insert(INSERT, ...valuesOf(incident), incident.updatedMs) }
+      return { ...incident, id: sql.insert(INSERT, ...toColumnValues(incident), incident.updatedMs) }
     },
     updateIncident(incident) {
-      sql.run(UPDATE, ...valuesOf(incident), incident.id)
+      sql.run(UPDATE, ...toColumnValues(incident), incident.id)
     },
     countInhibitedBy: (incident) =>
       sql.number(
@@ -112,26 +112,26 @@ export function incidentRows(sql: AlertSql): IncidentRows {
 
 /** Lists incidents, newest first. */
 export function listIncidents(sql: AlertSql, { status, limit, beforeId }: IncidentQuery): readonly Incident[] {
-  const before = beforeId ?? Number.MAX_SAFE_INTEGER
+  const idLimit = beforeId ?? Number.MAX_SAFE_INTEGER
   return status === undefined
     ? sql.readable(
         'incident',
-        incidentOf,
+        decodeIncident,
         'select * from incident where id < ? order by id desc limit ?',
-        before,
+        idLimit,
         clampPageSize(limit),
       )
     : sql.readable(
         'incident',
-        incidentOf,
+        decodeIncident,
         'select * from incident where status = ? and id < ? order by id desc limit ?',
         status,
-        before,
+        idLimit,
         clampPageSize(limit),
       )
 }
 
-function valuesOf(incident: WithoutId<Incident>): SQLInputValue[] {
+function toColumnValues(incident: WithoutId<Incident>): SQLInputValue[] {
   const { acknowledged, muted, labels } = incident
   return [
     incident.fingerprint,
@@ -158,19 +158,19 @@ function valuesOf(incident: WithoutId<Incident>): SQLInputValue[] {
   ]
 }
 
-function incidentOf(row: Row): Incident | DecodeFailure {
+function decodeIncident(row: Row): Incident | DecodeFailure {
   const labels = parseJsonColumn(row.labels)
   const annotations = parseJsonColumn(row.annotations)
   const extra = row.extra === null ? { value: undefined } : parseJsonColumn(row.extra)
-  if ('unreadable' in labels || !isTextRecord(labels.value)) return { unreadable: 'labels' }
-  if ('unreadable' in annotations || !isTextRecord(annotations.value)) return { unreadable: 'annotations' }
+  if ('unreadable' in labels || !isStringRecord(labels.value)) return { unreadable: 'labels' }
+  if ('unreadable' in annotations || !isStringRecord(annotations.value)) return { unreadable: 'annotations' }
   if ('unreadable' in extra || !(extra.value === undefined || isRecord(extra.value))) return { unreadable: 'extra' }
   return {
     id: row.id as number,
     fingerprint: row.fingerprint as string,
-    source: enumValueOf(ALERT_SOURCES, row.source, 'generic'),
-    status: enumValueOf(STATUSES, row.status, 'firing'),
-    severity: enumValueOf(ALERT_SEVERITIES, row.severity, 'critical'),
+    source: decodeEnum(ALERT_SOURCES, row.source, 'generic'),
+    status: decodeEnum(STATUSES, row.status, 'firing'),
+    severity: decodeEnum(ALERT_SEVERITIES, row.severity, 'critical'),
     labels: labels.value,
     annotations: annotations.value,
     ...optionalField('extra', extra.value),
@@ -178,14 +178,14 @@ function incidentOf(row: Row): Incident | DecodeFailure {
     startsMs: row.starts_ms as number,
     ...optionalField('endsMs', row.ends_ms as number | null),
     updatedMs: row.updated_ms as number,
-    ...optionalField('acknowledged', acknowledgementOf(row)),
-    ...optionalField('muted', muteStateOf(row)),
+    ...optionalField('acknowledged', decodeAcknowledgement(row)),
+    ...optionalField('muted', decodeMuteState(row)),
     told: row.told === 1,
     ...optionalField('remindAtMs', row.remind_at_ms as number | null),
   }
 }
 
-function acknowledgementOf(row: Row): Incident['acknowledged'] {
+function decodeAcknowledgement(row: Row): Incident['acknowledged'] {
   if (row.acknowledged_by === null) return undefined
   return {
     by: row.acknowledged_by as string,
@@ -194,10 +194,10 @@ function acknowledgementOf(row: Row): Incident['acknowledged'] {
   }
 }
 
-function muteStateOf(row: Row): Incident['muted'] {
+function decodeMuteState(row: Row): Incident['muted'] {
   if (row.muted_by === null) return undefined
   return {
-    by: enumValueOf(['silence', 'inhibition'], row.muted_by, 'silence'),
+    by: decodeEnum(['silence', 'inhibition'], row.muted_by, 'silence'),
     id: (row.muted_by_id ?? 0) as number,
     sinceMs: (row.muted_since_ms ?? 0) as number,
   }
@@ -218,9 +218,9 @@ const TIMELINE_KINDS: readonly TimelineKind[] = [
   'resolved',
 ]
 
-export function timelineRows(sql: AlertSql): Pick<AlertRows, 'addTimeline' | 'timeline'> {
+export function createTimelineAccessors(sql: AlertSql): Pick<AlertRows, 'addTimelineEntries' | 'timeline'> {
   return {
-    addTimeline(entries) {
+    addTimelineEntries(entries) {
       for (const { incident, atMs, kind, sentence } of entries) {
         sql.run(
           'insert into timeline (incident, at_ms, kind, sentence) values (?, ?, ?, ?)',
@@ -235,7 +235,7 @@ export function timelineRows(sql: AlertSql): Pick<AlertRows, 'addTimeline' | 'ti
     timeline: (incident, limit) =>
       sql
         .rows('select * from timeline where incident = ? order by id desc limit ?', incident, clampPageSize(limit))
-        .map(entryOf)
+        .map(decodeTimelineEntry)
         .reverse(),
   }
 }
@@ -249,11 +249,11 @@ function trimTimeline(sql: AlertSql, incident: number): void {
   )
 }
 
-function entryOf(row: Row): TimelineEntry {
+function decodeTimelineEntry(row: Row): TimelineEntry {
   return {
     incident: row.incident as number,
     atMs: row.at_ms as number,
-    kind: enumValueOf(TIMELINE_KINDS, row.kind, 'note'),
+    kind: decodeEnum(TIMELINE_KINDS, row.kind, 'note'),
     sentence: row.sentence as string,
   }
 }

@@ -1,15 +1,15 @@
 import { beforeEach, expect, test } from 'vitest'
 import type { AlertRows } from '../../ports/alert-store.ts'
 import type { SqliteAlertStore } from './alert-store.ts'
-import { alertsInMemory, transactOrThrow } from './samples.ts'
+import { openInMemoryAlertStore, transactOrThrow } from './samples.ts'
 
 let alerts: SqliteAlertStore
-let database: ReturnType<typeof alertsInMemory>['database']
+let database: ReturnType<typeof openInMemoryAlertStore>['database']
 beforeEach(() => {
-  ;({ alerts, database } = alertsInMemory())
+  ;({ alerts, database } = openInMemoryAlertStore())
 })
 const rows = <T>(work: (all: AlertRows) => T): T => transactOrThrow(alerts, work)
-const shown = (incident: number, channel = 'discord') => rows((all) => all.messageOf(channel, incident))
+const shown = (incident: number, channel = 'discord') => rows((all) => all.findPostedMessage(channel, incident))
 
 test('the message of an incident is returned with all its incidents', () => {
   rows((all) => all.putMessage('discord', 'm1', [3, 1, 3], 1))
@@ -39,11 +39,11 @@ test('the older message counts again after the newer one is forgotten', () => {
     all.putMessage('discord', 'm1', [1], 1)
     all.putMessage('discord', 'm2', [1], 2)
     all.putMessage('ntfy', 'm2', [1], 2)
-    all.forgetMessage('discord', 'm2')
-    all.forgetMessage('discord', 'never')
+    all.removeMessage('discord', 'm2')
+    all.removeMessage('discord', 'never')
   })
   expect([shown(1)?.ref, shown(1, 'ntfy')?.ref]).toEqual(['m1', 'm2'])
-  rows((all) => all.forgetMessage('discord', 'm1'))
+  rows((all) => all.removeMessage('discord', 'm1'))
   expect(shown(1)).toBeUndefined()
   expect(database.prepare('select count(*) as count from message_incident').get()).toEqual({ count: 1 })
 })

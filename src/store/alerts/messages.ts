@@ -2,9 +2,11 @@ import type { AlertRows, PostedMessage } from '../../ports/alert-store.ts'
 import type { AlertSql } from './sql.ts'
 
 /** Returns the accessors for posted messages. If several messages show an incident, the newest one is used. */
-export function messageRows(sql: AlertSql): Pick<AlertRows, 'messageOf' | 'putMessage' | 'forgetMessage'> {
+export function createMessageAccessors(
+  sql: AlertSql,
+): Pick<AlertRows, 'findPostedMessage' | 'putMessage' | 'removeMessage'> {
   return {
-    messageOf: (channel, incident) => messageOf(sql, channel, incident),
+    findPostedMessage: (channel, incident) => findPostedMessage(sql, channel, incident),
     putMessage(channel, ref, incidents, nowMs) {
       sql.run(
         'insert into message (channel, ref, at_ms) values (?, ?, ?) on conflict (channel, ref) do update set at_ms = excluded.at_ms',
@@ -12,21 +14,21 @@ export function messageRows(sql: AlertSql): Pick<AlertRows, 'messageOf' | 'putMe
         ref,
         nowMs,
       )
-      const id = messageIdOf(sql, channel, ref)
+      const id = findMessageId(sql, channel, ref)
       if (id === undefined) return
       sql.run('delete from message_incident where message = ?', id)
-      for (const [place, incident] of [...new Set(incidents)].entries()) {
+      for (const [position, incident] of [...new Set(incidents)].entries()) {
         sql.run(
           'insert into message_incident (message, place, channel, incident) values (?, ?, ?, ?)',
           id,
-          place,
+          position,
           channel,
           incident,
         )
       }
     },
-    forgetMessage(channel, ref) {
-      const id = messageIdOf(sql, channel, ref)
+    removeMessage(channel, ref) {
+      const id = findMessageId(sql, channel, ref)
       if (id === undefined) return
       sql.run('delete from message_incident where message = ?', id)
       sql.run('delete from message where id = ?', id)
@@ -34,7 +36,7 @@ export function messageRows(sql: AlertSql): Pick<AlertRows, 'messageOf' | 'putMe
   }
 }
 
-function messageOf(sql: AlertSql, channel: string, incident: number): PostedMessage | undefined {
+function findPostedMessage(sql: AlertSql, channel: string, incident: number): PostedMessage | undefined {
   const id = sql.number(
     'select max(message) from message_incident where channel = ? and incident = ?',
     channel,
@@ -47,6 +49,6 @@ function messageOf(sql: AlertSql, channel: string, incident: number): PostedMess
   return { ref, incidents: incidents.map((row) => row.incident as number) }
 }
 
-function messageIdOf(sql: AlertSql, channel: string, ref: string): number | undefined {
+function findMessageId(sql: AlertSql, channel: string, ref: string): number | undefined {
   return sql.number('select id from message where channel = ? and ref = ?', channel, ref)
 }

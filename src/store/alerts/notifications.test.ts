@@ -1,11 +1,11 @@
 import { beforeEach, expect, test } from 'vitest'
 import type { AlertRows } from '../../ports/alert-store.ts'
 import type { SqliteAlertStore } from './alert-store.ts'
-import { alertsInMemory, eventForIncident, notification, transactOrThrow } from './samples.ts'
+import { eventForIncident, notification, openInMemoryAlertStore, transactOrThrow } from './samples.ts'
 
 let alerts: SqliteAlertStore
 beforeEach(() => {
-  alerts = alertsInMemory().alerts
+  alerts = openInMemoryAlertStore().alerts
 })
 const rows = <T>(work: (all: AlertRows) => T): T => transactOrThrow(alerts, work)
 
@@ -49,6 +49,6 @@ test('open notifications are found by incident', () => {
     all.insertNotification(notification(), [eventForIncident(2)])
     all.insertNotification(notification(), [eventForIncident(1), eventForIncident(1, { kind: 'reminder', key: 'r' })])
   })
-  const about = (incident: number) => rows((all) => all.openNotificationsOf(incident)).map(({ id }) => id)
+  const about = (incident: number) => rows((all) => all.listOpenNotifications(incident)).map(({ id }) => id)
   expect([about(1), about(2), about(3)]).toEqual([[1, 4], [1, 3], []])
 })

@@ -4,9 +4,9 @@ import type { AlertRows, WithoutId } from '../../ports/alert-store.ts'
 import type { AlertSql } from './sql.ts'
 import {
   clampPageSize,
-  enumValueOf,
-  eventOf,
-  insertInto,
+  decodeAlertEvent,
+  decodeEnum,
+  insertStatement,
   optionalField,
   orNull,
   type Row,
@@ -15,38 +15,45 @@ import {
 } from './sql.ts'
 
 const COLUMNS = ['receiver', 'group_key', 'step', 'severity', 'digest', 'created_ms', 'next_step_ms', 'state']
-const INSERT = insertInto('notification', COLUMNS)
+const INSERT = insertStatement('notification', COLUMNS)
 const UPDATE = updateStatement('notification', COLUMNS)
-const INSERT_EVENT = insertInto('notification_event', ['notification', 'receiver', 'incident', 'kind', 'at_ms', 'key'])
+const INSERT_EVENT = insertStatement('notification_event', [
+  'notification',
+  'receiver',
+  'incident',
+  'kind',
+  'at_ms',
+  'key',
+])
 
-type NotificationRows = Pick<
+type NotificationAccessors = Pick<
   AlertRows,
   | 'insertNotification'
   | 'updateNotification'
   | 'notification'
   | 'notificationEvents'
   | 'dueNotifications'
-  | 'openNotificationsOf'
+  | 'listOpenNotifications'
 >
 
-export function notificationRows(sql: AlertSql): NotificationRows {
+export function createNotificationAccessors(sql: AlertSql): NotificationAccessors {
   return {
     insertNotification(notification, events) {
-      const id = sql.insert(INSERT, ...valuesOf(notification))
+      const id = sql.insert(INSERT, ...toColumnValues(notification))
       for (const { incident, kind, atMs, key } of events) {
         sql.run(INSERT_EVENT, id, notification.receiver, incident, kind, atMs, key)
       }
       return { ...notification, id }
     },
     updateNotification(notification) {
-      sql.run(UPDATE, ...valuesOf(notification), notification.id)
+      sql.run(UPDATE, ...toColumnValues(notification), notification.id)
     },
     notification(id) {
       const row = sql.row('select * from notification where id = ?', id)
-      return row === undefined ? undefined : notificationOf(row)
+      return row === undefined ? undefined : decodeNotification(row)
     },
     notificationEvents: (id) =>
-      sql.rows('select * from notification_event where notification = ? order by id', id).map(eventOf),
+      sql.rows('select * from notification_event where notification = ? order by id', id).map(decodeAlertEvent),
     dueNotifications: (nowMs, limit) =>
       sql
         .rows(
@@ -54,18 +61,18 @@ export function notificationRows(sql: AlertSql): NotificationRows {
           nowMs,
           clampPageSize(limit),
         )
-        .map(notificationOf),
-    openNotificationsOf: (incident) =>
+        .map(decodeNotification),
+    listOpenNotifications: (incident) =>
       sql
         .rows(
           `select * from notification where state = 'open' and id in (select notification from notification_event where incident = ?) order by id`,
           incident,
         )
-        .map(notificationOf),
+        .map(decodeNotification),
   }
 }
 
-function valuesOf(notification: WithoutId<Notification>): SQLInputValue[] {
+function toColumnValues(notification: WithoutId<Notification>): SQLInputValue[] {
   return [
     notification.receiver,
     notification.group,
@@ -78,16 +85,16 @@ function valuesOf(notification: WithoutId<Notification>): SQLInputValue[] {
   ]
 }
 
-function notificationOf(row: Row): Notification {
+function decodeNotification(row: Row): Notification {
   return {
     id: row.id as number,
     receiver: row.receiver as string,
     group: row.group_key as string,
     step: row.step as number,
-    severity: enumValueOf(ALERT_SEVERITIES, row.severity, 'critical'),
+    severity: decodeEnum(ALERT_SEVERITIES, row.severity, 'critical'),
     digest: row.digest === 1,
     createdMs: row.created_ms as number,
     ...optionalField('nextStepMs', row.next_step_ms as number | null),
-    state: enumValueOf(['open', 'confirmed', 'exhausted'], row.state, 'exhausted'),
+    state: decodeEnum(['open', 'confirmed', 'exhausted'], row.state, 'exhausted'),
   }
 }

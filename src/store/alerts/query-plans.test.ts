@@ -1,7 +1,7 @@
 import { DatabaseSync } from 'node:sqlite'
 import { expect, test } from 'vitest'
 import type { AlertRows } from '../../ports/alert-store.ts'
-import { migrate, shippedMigrations } from '../migrate.ts'
+import { loadBundledMigrations, migrate } from '../migrate.ts'
 import { Writer } from '../writer.ts'
 import { SqliteAlertStore } from './alert-store.ts'
 import { AlertRetention } from './retention.ts'
@@ -15,59 +15,59 @@ const NO_TABLE = /^SCAN (?:json_each|pragma_table_info|CONSTANT ROW|waits)/
 /** This calls every method of the interface, so that every statement is prepared. */
 const CALLS: Record<keyof AlertRows, (rows: AlertRows) => unknown> = {
   inbox: (rows) => rows.inbox(10),
-  removeInbox: (rows) => rows.removeInbox([1]),
+  removeInboxRows: (rows) => rows.removeInboxRows([1]),
   firingIncident: (rows) => rows.firingIncident('f'),
   lastIncident: (rows) => rows.lastIncident('f'),
   incidents: (rows) => rows.incidents([1]),
   firingIncidents: (rows) => rows.firingIncidents(0, 10),
-  ownIncidentsAbout: (rows) => rows.ownIncidentsAbout({ host: 'a', device: 'b' }),
+  findWatchdogIncidents: (rows) => rows.findWatchdogIncidents({ host: 'a', device: 'b' }),
   mutedIncidents: (rows) => rows.mutedIncidents(0, 10),
-  remindersDue: (rows) => rows.remindersDue(1, 10),
+  incidentsDueForReminder: (rows) => rows.incidentsDueForReminder(1, 10),
   insertIncident: (rows) => rows.insertIncident(incident('f')),
   updateIncident: (rows) => rows.updateIncident({ ...incident('f'), id: 1 }),
-  addTimeline: (rows) => rows.addTimeline([{ incident: 1, atMs: 1, kind: 'fired', sentence: 's' }]),
+  addTimelineEntries: (rows) => rows.addTimelineEntries([{ incident: 1, atMs: 1, kind: 'fired', sentence: 's' }]),
   timeline: (rows) => rows.timeline(1, 10),
   countInhibitedBy: (rows) => rows.countInhibitedBy(1),
   silences: (rows) => rows.silences(1),
   insertSilence: (rows) => rows.insertSilence({ matchers: [], startsMs: 1, endsMs: 2, by: 'b', comment: 'c' }),
   updateSilence: (rows) => rows.updateSilence({ id: 1, matchers: [], startsMs: 1, endsMs: 2, by: 'b', comment: 'c' }),
   hold: (rows) => rows.hold(heldEvent('k')),
-  dueHeld: (rows) => rows.dueHeld(9_000, 10),
-  removeHeld: (rows) => rows.removeHeld([1]),
-  knowsEvent: (rows) => rows.knowsEvent('r', 'k'),
+  dueHeldEvents: (rows) => rows.dueHeldEvents(9_000, 10),
+  removeHeldEvents: (rows) => rows.removeHeldEvents([1]),
+  hasReceiverEvent: (rows) => rows.hasReceiverEvent('r', 'k'),
   insertNotification: (rows) => rows.insertNotification(notification(), [eventForIncident(1)]),
   updateNotification: (rows) => rows.updateNotification({ ...notification(), id: 1 }),
   notification: (rows) => rows.notification(1),
   notificationEvents: (rows) => rows.notificationEvents(1),
   dueNotifications: (rows) => rows.dueNotifications(1, 10),
-  openNotificationsOf: (rows) => rows.openNotificationsOf(1),
+  listOpenNotifications: (rows) => rows.listOpenNotifications(1),
   insertDelivery: (rows) => rows.insertDelivery(delivery(), [eventForIncident(1)]),
   updateDelivery: (rows) => rows.updateDelivery({ ...delivery(), id: 1 }),
   deliveries: (rows) => rows.deliveries([1]),
-  deliveriesOf: (rows) => rows.deliveriesOf(1),
+  listNotificationDeliveries: (rows) => rows.listNotificationDeliveries(1),
   deliveryEvents: (rows) => rows.deliveryEvents(1),
   nextDelivery: (rows) => rows.nextDelivery('discord', 1),
   nextDeliveryMs: (rows) => rows.nextDeliveryMs('discord'),
-  requeueSending: (rows) => rows.requeueSending(1),
-  queuedAbout: (rows) => rows.queuedAbout('discord', [1], 2, 10),
+  requeueInFlightDeliveries: (rows) => rows.requeueInFlightDeliveries(1),
+  queuedDeliveriesForIncidents: (rows) => rows.queuedDeliveriesForIncidents('discord', [1], 2, 10),
   removeDeliveryEvents: (rows) => rows.removeDeliveryEvents(1, [1], 2),
   expiredDeliveries: (rows) => rows.expiredDeliveries(1, 10),
-  keyOn: (rows) => rows.keyOn('discord', 'k'),
-  keyState: (rows) => rows.keyState('k'),
-  messageOf: (rows) => rows.messageOf('discord', 1),
+  getChannelDeliveryState: (rows) => rows.getChannelDeliveryState('discord', 'k'),
+  getEventDeliveryState: (rows) => rows.getEventDeliveryState('k'),
+  findPostedMessage: (rows) => rows.findPostedMessage('discord', 1),
   putMessage: (rows) => rows.putMessage('discord', 'r', [1], 1),
-  forgetMessage: (rows) => rows.forgetMessage('discord', 'r'),
+  removeMessage: (rows) => rows.removeMessage('discord', 'r'),
   keep: (rows) => rows.keep('drill', 'k', 1),
   kept: (rows) => rows.kept('drill'),
   forget: (rows) => rows.forget('drill', 'k'),
   nextDueMs: (rows) => rows.nextDueMs(1),
   shiftTimes: (rows) => rows.shiftTimes(1, -1),
-  clampDue: (rows) => rows.clampDue(1, { deliveryMs: 1, heldMs: 1, quietMs: 1, stepMs: 1, reminderMs: 1 }),
+  clampDueTimes: (rows) => rows.clampDueTimes(1, { deliveryMs: 1, heldMs: 1, quietMs: 1, stepMs: 1, reminderMs: 1 }),
 }
 
 test('no statement scans a whole table, and every index is used', async () => {
   const database = new DatabaseSync(':memory:')
-  expect(migrate(database, shippedMigrations())).toEqual({ ok: true })
+  expect(migrate(database, loadBundledMigrations())).toEqual({ ok: true })
   const statements = new Set<string>()
   const prepare = database.prepare.bind(database)
   database.prepare = (sql) => {
@@ -85,7 +85,7 @@ test('no statement scans a whole table, and every index is used', async () => {
   }
   store.queues()
   store.inboxSize()
-  store.oldestWaiting()
+  store.oldestPendingTimes()
   const retention = new AlertRetention(writer, { retentionMs: 1, maxAlerts: 0 })
   const later = { wallMs: 2_000_000, bootId: 'b', monoMs: 2_000_000 }
   retention.prune({ ...later, wallMs: 0, monoMs: 0 })

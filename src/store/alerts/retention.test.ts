@@ -1,19 +1,19 @@
 import type { DatabaseSync } from 'node:sqlite'
 import { beforeEach, describe, expect, test } from 'vitest'
 import type { Delivery, Incident } from '../../core/alert-catalog/types.ts'
-import type { At } from '../../core/time.ts'
+import type { Instant } from '../../core/time.ts'
 import type { AlertRows } from '../../ports/alert-store.ts'
 import { timestampAt } from '../samples.ts'
 import type { SqliteAlertStore } from './alert-store.ts'
 import { AlertRetention } from './retention.ts'
 import {
-  alertsInMemory,
   delivery,
   eventForIncident,
   heldEvent,
   incident,
-  note,
   notification,
+  openInMemoryAlertStore,
+  sampleNote,
   transactOrThrow,
 } from './samples.ts'
 
@@ -23,9 +23,9 @@ const YOUNG = timestampAt(-89 * DAY).wallMs
 let alerts: SqliteAlertStore
 let database: DatabaseSync
 let retention: AlertRetention
-let now: At
+let now: Instant
 beforeEach(() => {
-  const memory = alertsInMemory()
+  const memory = openInMemoryAlertStore()
   ;({ alerts, database } = memory)
   retention = new AlertRetention(memory.writer, { retentionMs: 90 * DAY, maxAlerts: 1_000 })
   now = timestampAt(0)
@@ -58,7 +58,7 @@ function over(atMs: number, more: Partial<Incident> = {}, how: Partial<Delivery>
   const name = `f${names}`
   return rows((all) => {
     const { id } = all.insertIncident(incident(name, { status: 'resolved', updatedMs: atMs, ...more }))
-    all.addTimeline([
+    all.addTimelineEntries([
       { incident: id, atMs, kind: 'fired', sentence: 's' },
       { incident: id, atMs, kind: 'resolved', sentence: 's' },
     ])
@@ -147,7 +147,7 @@ describe('by age', () => {
   })
 
   test('the inbox and held events are never pruned', async () => {
-    await alerts.accept([note], OLD)
+    await alerts.accept([sampleNote], OLD)
     rows((all) => all.hold(heldEvent('k', { heldAtMs: OLD, dueMs: OLD })))
     another()
     settle()

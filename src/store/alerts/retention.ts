@@ -1,7 +1,7 @@
-import type { At } from '../../core/time.ts'
-import { ClockStability } from '../even-clock.ts'
+import type { Instant } from '../../core/time.ts'
+import { ClockStability } from '../clock-stability.ts'
 import type { WriteResult, Writer } from '../writer.ts'
-import { AlertSql, idList } from './sql.ts'
+import { AlertSql, encodeIds } from './sql.ts'
 
 export type AlertLimits = {
   /** Finished rows older than this are removed. */
@@ -23,7 +23,7 @@ const MAX_BATCHES = 10
 
 type PruneResult = { readonly removed: number; readonly more: boolean }
 /** The lowest IDs to keep under the count limit and under the age limit. */
-type RetentionCutoffs = { readonly byCount: number; readonly byAge: number }
+type RetentionCutoffs = { readonly minIdByCount: number; readonly minIdByAge: number }
 
 /**
  * Enforces the retention limits for alerts, a few batches per call. Only finished rows are removed. As in the event
@@ -34,7 +34,7 @@ export class AlertRetention {
   readonly #writer: Writer
   readonly #sql: AlertSql
   readonly #limits: AlertLimits
-  readonly #clock = new ClockStability()
+  readonly #clockStability = new ClockStability()
   /**
    * The first row of each table that was still within the age limit. The next scan resumes there as long as the clock
    * stays stable.
@@ -51,68 +51,68 @@ export class AlertRetention {
    * Removes old rows. `more` is true if rows remain for the next call. Committed batches stay removed if a later one
    * fails.
    */
-  prune(now: At): WriteResult<PruneResult> {
-    const even = this.#clock.isStable(now)
-    const all = { removed: 0, more: false }
-    const parts = [
-      ...PRUNED_TABLES.map((kind) => () => this.#pruneTable(kind, now, even)),
-      () => this.#pruneSilences(now, even),
+  prune(now: Instant): WriteResult<PruneResult> {
+    const isClockStable = this.#clockStability.isStable(now)
+    const total = { removed: 0, more: false }
+    const steps = [
+      ...PRUNED_TABLES.map((tableSpec) => () => this.#pruneTable(tableSpec, now, isClockStable)),
+      () => this.#pruneSilences(now, isClockStable),
     ]
-    for (const part of parts) {
-      const outcome = part()
+    for (const step of steps) {
+      const outcome = step()
       if (!outcome.ok) return outcome
-      all.removed += outcome.value.removed
-      all.more ||= outcome.value.more
+      total.removed += outcome.value.removed
+      total.more ||= outcome.value.more
     }
-    return { ok: true, value: all }
+    return { ok: true, value: total }
   }
 
-  #pruneTable(kind: PrunedTable, now: At, even: boolean): WriteResult<PruneResult> {
-    const { byCount, byAge } = this.#retentionCutoffs(kind, now, even)
+  #pruneTable(tableSpec: PrunedTable, now: Instant, isClockStable: boolean): WriteResult<PruneResult> {
+    const { minIdByCount, minIdByAge } = this.#computeCutoffs(tableSpec, now, isClockStable)
     let removed = 0
-    let after = 0
+    let afterId = 0
     for (let batch = 0; batch < MAX_BATCHES; batch += 1) {
-      const written = this.#writer.write('Could not delete old alerts', () => {
-        const ids = this.#expiredIds(kind, now, after, { byCount, byAge })
-        this.#remove(kind, ids)
+      const result = this.#writer.write('Could not delete old alerts', () => {
+        const ids = this.#findExpiredIds(tableSpec, now, afterId, { minIdByCount, minIdByAge })
+        this.#remove(tableSpec, ids)
         return ids
       })
-      if (!written.ok) return written
-      removed += written.value.length
-      after = written.value.at(-1) ?? after
-      if (written.value.length < BATCH_SIZE) return { ok: true, value: { removed, more: false } }
+      if (!result.ok) return result
+      removed += result.value.length
+      afterId = result.value.at(-1) ?? afterId
+      if (result.value.length < BATCH_SIZE) return { ok: true, value: { removed, more: false } }
     }
     return { ok: true, value: { removed, more: true } }
   }
 
-  #retentionCutoffs({ table, madeMs }: PrunedTable, now: At, even: boolean): RetentionCutoffs {
-    const last = this.#sql.number(`select max(id) from ${table}`) ?? 0
-    const byCount = last - this.#limits.maxAlerts + 1
-    if (!even) this.#firstUnexpiredIds.clear()
-    if (!even) return { byCount, byAge: 0 }
+  #computeCutoffs({ table, createdAtColumn }: PrunedTable, now: Instant, isClockStable: boolean): RetentionCutoffs {
+    const maxId = this.#sql.number(`select max(id) from ${table}`) ?? 0
+    const minIdByCount = maxId - this.#limits.maxAlerts + 1
+    if (!isClockStable) this.#firstUnexpiredIds.clear()
+    if (!isClockStable) return { minIdByCount, minIdByAge: 0 }
     const byAge = this.#sql.number(
-      `select id from ${table} where id >= ? and ${madeMs} between ? and ? order by id limit 1`,
+      `select id from ${table} where id >= ? and ${createdAtColumn} between ? and ? order by id limit 1`,
       this.#firstUnexpiredIds.get(table) ?? 0,
       now.wallMs - this.#limits.retentionMs,
       now.wallMs,
     )
     if (byAge !== undefined) this.#firstUnexpiredIds.set(table, byAge)
-    return { byCount, byAge: byAge ?? 0 }
+    return { minIdByCount, minIdByAge: byAge ?? 0 }
   }
 
-  #expiredIds(
+  #findExpiredIds(
     { table, lastMs, over }: PrunedTable,
-    now: At,
-    after: number,
-    { byCount, byAge }: RetentionCutoffs,
+    now: Instant,
+    afterId: number,
+    { minIdByCount, minIdByAge }: RetentionCutoffs,
   ): readonly number[] {
     const rows = this.#sql.rows(
       `select id from ${table} where id > ? and id < ? and ${over}
        and (id < ? or (id < ? and ${lastMs} not between ? and ?)) order by id limit ?`,
-      after,
-      Math.max(byCount, byAge),
-      byCount,
-      byAge,
+      afterId,
+      Math.max(minIdByCount, minIdByAge),
+      minIdByCount,
+      minIdByAge,
       now.wallMs - this.#limits.retentionMs,
       now.wallMs,
       BATCH_SIZE,
@@ -120,27 +120,28 @@ export class AlertRetention {
     return rows.map(({ id }) => id as number)
   }
 
-  #remove({ table, along }: PrunedTable, ids: readonly number[]): void {
-    const list = idList(ids)
-    const these = 'in (select value from json_each(?))'
-    if (along !== undefined) this.#sql.run(`delete from ${along.table} where ${along.column} ${these}`, list)
-    this.#sql.run(`delete from ${table} where id ${these}`, list)
+  #remove({ table, dependentTable }: PrunedTable, ids: readonly number[]): void {
+    const idsJson = encodeIds(ids)
+    const inClause = 'in (select value from json_each(?))'
+    if (dependentTable !== undefined)
+      this.#sql.run(`delete from ${dependentTable.table} where ${dependentTable.column} ${inClause}`, idsJson)
+    this.#sql.run(`delete from ${table} where id ${inClause}`, idsJson)
   }
 
   /**
    * Removes old silences by age alone. There are few, and removing an expired one is harmless even if the clock was
    * wrong when it was created.
    */
-  #pruneSilences(now: At, even: boolean): WriteResult<PruneResult> {
-    if (!even) return { ok: true, value: { removed: 0, more: false } }
-    const written = this.#writer.write('Could not delete old silences', () =>
+  #pruneSilences(now: Instant, isClockStable: boolean): WriteResult<PruneResult> {
+    if (!isClockStable) return { ok: true, value: { removed: 0, more: false } }
+    const result = this.#writer.write('Could not delete old silences', () =>
       this.#sql.run(
         'delete from silence where id in (select id from silence where ends_ms < ? order by ends_ms limit ?)',
         now.wallMs - this.#limits.retentionMs,
         BATCH_SIZE,
       ),
     )
-    return written.ok ? { ok: true, value: { removed: written.value, more: written.value === BATCH_SIZE } } : written
+    return result.ok ? { ok: true, value: { removed: result.value, more: result.value === BATCH_SIZE } } : result
   }
 }
 
@@ -148,52 +149,52 @@ export class AlertRetention {
 type PrunedTable = {
   readonly table: string
   /** The column with the creation time. The IDs give the true order of the rows even if the clock was wrong. */
-  readonly madeMs: string
+  readonly createdAtColumn: string
   /** The SQL expression for the time at which a row was last used. */
   readonly lastMs: string
   /** The SQL condition for a finished row. Other rows are kept regardless of age and count. */
   readonly over: string
   /** The dependent table whose rows are removed too. */
-  readonly along?: { readonly table: string; readonly column: string }
+  readonly dependentTable?: { readonly table: string; readonly column: string }
 }
 
 /** The record that a channel or receiver was notified of an alert is kept as long as the alert fires. */
-const hasFiringIncidentSql = (table: string, of: string) =>
+const hasFiringIncidentSql = (table: string, parentTable: string) =>
   `exists (
      select 1 from ${table} join incident on incident.id = ${table}.incident
-     where ${table}.${of} = ${of}.id and ${table}.kind in ('firing', 'escalated') and incident.status = 'firing'
+     where ${table}.${parentTable} = ${parentTable}.id and ${table}.kind in ('firing', 'escalated') and incident.status = 'firing'
    )`
 
 /** The order matters, because an incident is only removed after the deliveries that could still be replayed. */
 const PRUNED_TABLES: readonly PrunedTable[] = [
   {
     table: 'delivery',
-    madeMs: 'created_ms',
+    createdAtColumn: 'created_ms',
     lastMs: 'coalesce(delivered_ms, due_ms)',
     over: `state not in ('queued', 'sending') and not ${hasFiringIncidentSql('delivery_event', 'delivery')}`,
-    along: { table: 'delivery_event', column: 'delivery' },
+    dependentTable: { table: 'delivery_event', column: 'delivery' },
   },
   {
     table: 'notification',
-    madeMs: 'created_ms',
+    createdAtColumn: 'created_ms',
     lastMs: 'created_ms',
     over: `state <> 'open' and not exists (select 1 from delivery where delivery.notification = notification.id)
            and not ${hasFiringIncidentSql('notification_event', 'notification')}`,
-    along: { table: 'notification_event', column: 'notification' },
+    dependentTable: { table: 'notification_event', column: 'notification' },
   },
   {
     table: 'message',
-    madeMs: 'at_ms',
+    createdAtColumn: 'at_ms',
     lastMs: 'at_ms',
     over: `not exists (
              select 1 from message_incident join incident on incident.id = message_incident.incident
              where message_incident.message = message.id and incident.status = 'firing'
            )`,
-    along: { table: 'message_incident', column: 'message' },
+    dependentTable: { table: 'message_incident', column: 'message' },
   },
   {
     table: 'incident',
-    madeMs: 'made_ms',
+    createdAtColumn: 'made_ms',
     lastMs: 'updated_ms',
     over: `status <> 'firing' and not exists (select 1 from held where held.incident = incident.id)
            and not exists (
@@ -204,6 +205,6 @@ const PRUNED_TABLES: readonly PrunedTable[] = [
              select 1 from delivery_event join delivery on delivery.id = delivery_event.delivery
              where delivery_event.incident = incident.id and delivery.state in ('queued', 'sending', 'dead')
            )`,
-    along: { table: 'timeline', column: 'incident' },
+    dependentTable: { table: 'timeline', column: 'incident' },
   },
 ]

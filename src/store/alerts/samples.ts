@@ -9,13 +9,13 @@ import type {
   Notification,
 } from '../../core/alert-catalog/types.ts'
 import type { AlertRows, AlertStore, WithoutId } from '../../ports/alert-store.ts'
-import { migrate, shippedMigrations } from '../migrate.ts'
+import { loadBundledMigrations, migrate } from '../migrate.ts'
 import { Writer } from '../writer.ts'
 import { SqliteAlertStore } from './alert-store.ts'
 import type { UnreadableAlert } from './sql.ts'
 
 /** Builds an incoming alert for the tests of the alert tables. */
-export function alertUpdate(name = 'HostDown', more: Partial<AlertUpdate> = {}): AlertUpdate {
+export function alertUpdate(name = 'HostDown', overrides: Partial<AlertUpdate> = {}): AlertUpdate {
   return {
     kind: 'alert',
     source: 'alertmanager',
@@ -25,13 +25,19 @@ export function alertUpdate(name = 'HostDown', more: Partial<AlertUpdate> = {}):
     annotations: { summary: `${name}: something is wrong` },
     severity: 'critical',
     startsMs: 1_000,
-    ...more,
+    ...overrides,
   }
 }
 
-export const note: AlertNote = { kind: 'note', host: 'pve1', code: 'refused', sentence: 'Held: storm.', atMs: 2_000 }
+export const sampleNote: AlertNote = {
+  kind: 'note',
+  host: 'pve1',
+  code: 'refused',
+  sentence: 'Held: storm.',
+  atMs: 2_000,
+}
 
-export function incident(fingerprint: string, more: Partial<Incident> = {}): WithoutId<Incident> {
+export function incident(fingerprint: string, overrides: Partial<Incident> = {}): WithoutId<Incident> {
   return {
     fingerprint,
     source: 'alertmanager',
@@ -42,16 +48,16 @@ export function incident(fingerprint: string, more: Partial<Incident> = {}): Wit
     startsMs: 1_000,
     updatedMs: 1_000,
     told: false,
-    ...more,
+    ...overrides,
   }
 }
 
-export function eventForIncident(of: number, more: Partial<AlertEvent> = {}): AlertEvent {
-  const kind = more.kind ?? 'firing'
-  return { incident: of, kind, atMs: 1_000, key: `${of}:${kind}:1000`, ...more }
+export function eventForIncident(incidentId: number, overrides: Partial<AlertEvent> = {}): AlertEvent {
+  const kind = overrides.kind ?? 'firing'
+  return { incident: incidentId, kind, atMs: 1_000, key: `${incidentId}:${kind}:1000`, ...overrides }
 }
 
-export function heldEvent(key: string, more: Partial<HeldEvent> = {}): WithoutId<HeldEvent> {
+export function heldEvent(key: string, overrides: Partial<HeldEvent> = {}): WithoutId<HeldEvent> {
   return {
     incident: 1,
     kind: 'firing',
@@ -63,11 +69,11 @@ export function heldEvent(key: string, more: Partial<HeldEvent> = {}): WithoutId
     why: 'group',
     heldAtMs: 1_000,
     dueMs: 2_000,
-    ...more,
+    ...overrides,
   }
 }
 
-export function notification(more: Partial<Notification> = {}): WithoutId<Notification> {
+export function notification(overrides: Partial<Notification> = {}): WithoutId<Notification> {
   return {
     receiver: 'ops',
     group: 'g',
@@ -76,11 +82,11 @@ export function notification(more: Partial<Notification> = {}): WithoutId<Notifi
     digest: false,
     createdMs: 1_000,
     state: 'open',
-    ...more,
+    ...overrides,
   }
 }
 
-export function delivery(more: Partial<Delivery> = {}): WithoutId<Delivery> {
+export function delivery(overrides: Partial<Delivery> = {}): WithoutId<Delivery> {
   return {
     notification: 1,
     channel: 'discord',
@@ -95,18 +101,18 @@ export function delivery(more: Partial<Delivery> = {}): WithoutId<Delivery> {
     attempts: 0,
     plain: false,
     digest: false,
-    ...more,
+    ...overrides,
   }
 }
 
 /** Runs `work` in a transaction and returns its result. Throws if the transaction fails. */
 export function transactOrThrow<T>(alerts: AlertStore, work: (rows: AlertRows) => T): T {
-  const done = alerts.transact(work)
-  if (!done.ok) throw new Error(done.sentence)
-  return done.value
+  const result = alerts.transact(work)
+  if (!result.ok) throw new Error(result.sentence)
+  return result.value
 }
 
-export type AlertsInMemory = {
+export type InMemoryAlertStore = {
   readonly database: DatabaseSync
   readonly writer: Writer
   readonly alerts: SqliteAlertStore
@@ -115,15 +121,15 @@ export type AlertsInMemory = {
 }
 
 /** Opens the real alert store on an in-memory SQLite database. */
-export function alertsInMemory(): AlertsInMemory {
+export function openInMemoryAlertStore(): InMemoryAlertStore {
   const database = new DatabaseSync(':memory:')
-  const migrated = migrate(database, shippedMigrations())
+  const migrated = migrate(database, loadBundledMigrations())
   if (!migrated.ok) throw new Error(migrated.sentence)
   return { database, ...openAlertStore(database) }
 }
 
 /** Opens a new alert store on an existing database, as a restarted process would. */
-export function openAlertStore(database: DatabaseSync): Omit<AlertsInMemory, 'database'> {
+export function openAlertStore(database: DatabaseSync): Omit<InMemoryAlertStore, 'database'> {
   const unreadable: UnreadableAlert[] = []
   const writer = new Writer(database, 'in memory')
   const settings = { wallMs: () => 77, onUnreadable: (row: UnreadableAlert) => void unreadable.push(row) }

@@ -1,7 +1,7 @@
 import type { DatabaseSync, SQLInputValue, SQLOutputValue, StatementSync } from 'node:sqlite'
 import { ALERT_EVENT_KINDS, type AlertEvent } from '../../core/alert-catalog/types.ts'
 import { isRecord } from '../../core/json.ts'
-import { append } from '../../core/long-lists.ts'
+import { append } from '../../core/large-arrays.ts'
 
 /** An unreadable row of an alert table that was moved to the `quarantine` table. */
 export type UnreadableAlert = { readonly table: string; readonly id: number; readonly reason: string }
@@ -29,11 +29,11 @@ export class AlertSql {
   }
 
   row(sql: string, ...values: SQLInputValue[]): Row | undefined {
-    return this.#prepared(sql).get(...values)
+    return this.#prepare(sql).get(...values)
   }
 
   rows(sql: string, ...values: SQLInputValue[]): Row[] {
-    return this.#prepared(sql).all(...values)
+    return this.#prepare(sql).all(...values)
   }
 
   /** Returns the single number that a query selects, or undefined if it is null or there is no row. */
@@ -54,30 +54,30 @@ export class AlertSql {
     ...values: SQLInputValue[]
   ): T[] {
     for (;;) {
-      const good: T[] = []
-      const bad: UnreadableAlert[] = []
+      const decodedRows: T[] = []
+      const unreadableRows: UnreadableAlert[] = []
       for (const row of this.rows(sql, ...values)) {
-        const one = read(row)
-        if ('unreadable' in one) bad.push({ table, id: Number(row.id), reason: one.unreadable })
-        else good.push(one)
+        const decoded = read(row)
+        if ('unreadable' in decoded) unreadableRows.push({ table, id: Number(row.id), reason: decoded.unreadable })
+        else decodedRows.push(decoded)
       }
-      if (bad.length === 0 || !this.#database.isTransaction) return good
-      this.#quarantine(table, bad)
+      if (unreadableRows.length === 0 || !this.#database.isTransaction) return decodedRows
+      this.#quarantine(table, unreadableRows)
     }
   }
 
   /** Returns the rows that were quarantined since the last call. */
   takeQuarantined(): readonly UnreadableAlert[] {
-    const moved = this.#quarantined
+    const rows = this.#quarantined
     this.#quarantined = []
-    return moved
+    return rows
   }
 
   #quarantine(table: string, rows: readonly UnreadableAlert[]): void {
     const columns = this.rows('select name from pragma_table_info(?)', table).map(({ name }) => `'${name}', ${name}`)
-    const keep = `insert into quarantine (collection, key, value, reason, found_wall_ms) select '${table}', id, json_object(${columns.join(', ')}), ?, ? from ${table} where id = ?`
-    for (const { id, reason } of rows) this.run(keep, reason, this.#wallMs(), id)
-    this.run(`delete from ${table} where id in (select value from json_each(?))`, idList(rows.map(({ id }) => id)))
+    const insertSql = `insert into quarantine (collection, key, value, reason, found_wall_ms) select '${table}', id, json_object(${columns.join(', ')}), ?, ? from ${table} where id = ?`
+    for (const { id, reason } of rows) this.run(insertSql, reason, this.#wallMs(), id)
+    this.run(`delete from ${table} where id in (select value from json_each(?))`, encodeIds(rows.map(({ id }) => id)))
     append(this.#quarantined, rows)
   }
 
@@ -87,12 +87,12 @@ export class AlertSql {
    */
   #prepareWrite(sql: string): StatementSync {
     if (!this.#database.isTransaction) throw new Error('Alert rows can only be written inside a transaction.')
-    return this.#prepared(sql)
+    return this.#prepare(sql)
   }
 
-  #prepared(sql: string): StatementSync {
-    const known = this.#statements.get(sql)
-    if (known !== undefined) return known
+  #prepare(sql: string): StatementSync {
+    const cachedStatement = this.#statements.get(sql)
+    if (cachedStatement !== undefined) return cachedStatement
     const statement = this.#database.prepare(sql)
     this.#statements.set(sql, statement)
     return statement
@@ -106,18 +106,18 @@ export type Row = Readonly<Record<string, SQLOutputValue>>
 export type DecodeFailure = { readonly unreadable: string }
 
 /** The maximum length of any list, regardless of the requested limit. */
-const MAX_PAGE = 10_000
+const MAX_PAGE_SIZE = 10_000
 
 export function clampPageSize(limit: number): number {
-  return Math.max(0, Math.min(Math.trunc(limit), MAX_PAGE))
+  return Math.max(0, Math.min(Math.trunc(limit), MAX_PAGE_SIZE))
 }
 
 /** Encodes IDs for `in (select value from json_each(?))`, so that one statement can take any number of them. */
-export function idList(ids: readonly number[]): string {
+export function encodeIds(ids: readonly number[]): string {
   return JSON.stringify(ids)
 }
 
-export function insertInto(table: string, columns: readonly string[]): string {
+export function insertStatement(table: string, columns: readonly string[]): string {
   return `insert into ${table} (${columns.join(', ')}) values (${columns.map(() => '?').join(', ')})`
 }
 
@@ -139,11 +139,15 @@ export function toSqlBoolean(value: boolean): number {
 }
 
 /**
- * Decodes an enum column. An unknown value can only result from corruption, so it returns `otherwise`, which should be
+ * Decodes an enum column. An unknown value can only result from corruption, so it returns `fallback`, which should be
  * the least harmful value.
  */
-export function enumValueOf<W extends string>(words: readonly W[], value: SQLOutputValue | undefined, otherwise: W): W {
-  return words.includes(value as W) ? (value as W) : otherwise
+export function decodeEnum<W extends string>(
+  allowedValues: readonly W[],
+  value: SQLOutputValue | undefined,
+  fallback: W,
+): W {
+  return allowedValues.includes(value as W) ? (value as W) : fallback
 }
 
 /** Parses JSON that may be corrupt. */
@@ -157,7 +161,7 @@ export function parseJsonColumn(text: SQLOutputValue | undefined): { readonly va
 }
 
 /** Reports whether a value is a map of strings, as labels and annotations are. */
-export function isTextRecord(value: unknown): value is Readonly<Record<string, string>> {
+export function isStringRecord(value: unknown): value is Readonly<Record<string, string>> {
   return isRecord(value) && Object.values(value).every((text) => typeof text === 'string')
 }
 
@@ -165,10 +169,10 @@ export function isTextRecord(value: unknown): value is Readonly<Record<string, s
  * Decodes an alert event from a row of the table `held`, `notification_event` or `delivery_event`. If the `kind` column
  * is corrupt, the event is treated as `firing`, so that it is still sent.
  */
-export function eventOf(row: Row): AlertEvent {
+export function decodeAlertEvent(row: Row): AlertEvent {
   return {
     incident: row.incident as number,
-    kind: enumValueOf(ALERT_EVENT_KINDS, row.kind, 'firing'),
+    kind: decodeEnum(ALERT_EVENT_KINDS, row.kind, 'firing'),
     atMs: row.at_ms as number,
     key: row.key as string,
   }

@@ -10,7 +10,7 @@ import {
 } from '../../core/alert-catalog/types.ts'
 import { MemoryAlertStore } from '../../engine/testing/alert-store.ts'
 import type { AlertRows, AlertStore, WithoutId } from '../../ports/alert-store.ts'
-import { alertsInMemory, delivery, heldEvent, notification, transactOrThrow } from './samples.ts'
+import { delivery, heldEvent, notification, openInMemoryAlertStore, transactOrThrow } from './samples.ts'
 
 /** An operation that is applied to both stores. They must return the same result and end in the same state. */
 type Step = { readonly name: string; readonly run: (rows: AlertRows) => unknown }
@@ -79,7 +79,7 @@ const steps = fc.oneof(
     if (rows.incidents([own]).length > 0) rows.updateIncident({ ...allowed(rows, one, own), id: own })
   }),
   step('addTimeline', fc.tuple(few, time), (rows, [about, atMs]) =>
-    rows.addTimeline(about.map((of) => ({ incident: of, atMs, kind: 'note', sentence: `${of} at ${atMs}` }))),
+    rows.addTimelineEntries(about.map((of) => ({ incident: of, atMs, kind: 'note', sentence: `${of} at ${atMs}` }))),
   ),
   step('insertSilence', fc.record({ startsMs: time, endsMs: time }), (rows, times) =>
     rows.insertSilence({ matchers: ['a=b'], by: 'b', comment: '', ...times }),
@@ -89,7 +89,7 @@ const steps = fc.oneof(
     fc.tuple(events, fc.record({ receiver, group: fc.constantFrom('g', 'h', 'i'), severity, dueMs: time })),
     (rows, [[one], more]) => rows.hold(heldEvent('', { ...one, ...more })),
   ),
-  step('removeHeld', few, (rows, ids) => rows.removeHeld(ids)),
+  step('removeHeld', few, (rows, ids) => rows.removeHeldEvents(ids)),
   step('insertNotification', fc.tuple(receiver, maybe(time), events), (rows, [name, nextStepMs, about]) =>
     rows.insertNotification(without(notification({ receiver: name, nextStepMs })), about),
   ),
@@ -133,16 +133,16 @@ const steps = fc.oneof(
   step('removeDeliveryEvents', fc.tuple(id, few, maybe(id)), (rows, [own, about, into]) =>
     rows.removeDeliveryEvents(own, about, into),
   ),
-  step('requeueSending', time, (rows, nowMs) => rows.requeueSending(nowMs)),
+  step('requeueSending', time, (rows, nowMs) => rows.requeueInFlightDeliveries(nowMs)),
   step('putMessage', fc.tuple(channel, ref, few, time), (rows, message) => rows.putMessage(...message)),
-  step('forgetMessage', fc.tuple(channel, ref), (rows, message) => rows.forgetMessage(...message)),
+  step('forgetMessage', fc.tuple(channel, ref), (rows, message) => rows.removeMessage(...message)),
   step('keep', fc.tuple(fc.constantFrom('a', 'b'), fc.jsonValue()), (rows, [key, value]) =>
     rows.keep('drill', key, value),
   ),
   step('forget', fc.constantFrom('a', 'b'), (rows, key) => rows.forget('drill', key)),
   step('shiftTimes', fc.tuple(time, fc.integer({ min: -20, max: 20 })), (rows, jump) => rows.shiftTimes(...jump)),
   step('clampDue', time, (rows, nowMs) =>
-    rows.clampDue(nowMs, { deliveryMs: 0, heldMs: 3, quietMs: 5, stepMs: 2, reminderMs: 4 }),
+    rows.clampDueTimes(nowMs, { deliveryMs: 0, heldMs: 3, quietMs: 5, stepMs: 2, reminderMs: 4 }),
   ),
 )
 
@@ -153,9 +153,9 @@ const KEYS = ['a', 'b', 'c', 'd', 'e', 'f']
 
 function everythingOf(rows: AlertRows): unknown {
   const overTime = NOWS.map((nowMs) => ({
-    reminders: rows.remindersDue(nowMs, 2),
+    reminders: rows.incidentsDueForReminder(nowMs, 2),
     silences: rows.silences(nowMs),
-    held: [1, 3, 100].map((limit) => rows.dueHeld(nowMs, limit)),
+    held: [1, 3, 100].map((limit) => rows.dueHeldEvents(nowMs, limit)),
     notifications: rows.dueNotifications(nowMs, 10),
     next: ['discord', 'ntfy'].map((name) => rows.nextDelivery(name, nowMs)),
     expired: rows.expiredDeliveries(nowMs, 10),
@@ -166,11 +166,11 @@ function everythingOf(rows: AlertRows): unknown {
     folded: rows.countInhibitedBy(id),
     notification: rows.notification(id),
     notificationEvents: rows.notificationEvents(id),
-    open: rows.openNotificationsOf(id),
-    deliveries: rows.deliveriesOf(id),
+    open: rows.listOpenNotifications(id),
+    deliveries: rows.listNotificationDeliveries(id),
     deliveryEvents: rows.deliveryEvents(id),
-    queuedAbout: rows.queuedAbout('discord', [id, id + 1], 2, 2),
-    messages: ['discord', 'ntfy'].map((name) => rows.messageOf(name, id)),
+    queuedDeliveriesForIncidents: rows.queuedDeliveriesForIncidents('discord', [id, id + 1], 2, 2),
+    messages: ['discord', 'ntfy'].map((name) => rows.findPostedMessage(name, id)),
   }))
   return {
     overTime,
@@ -184,10 +184,16 @@ function everythingOf(rows: AlertRows): unknown {
       rows.mutedIncidents(1, 9),
     ],
     own: [{ host: 'pve1' }, { device: 's' }, { host: 'pve2', device: 's' }].map((about) =>
-      rows.ownIncidentsAbout(about),
+      rows.findWatchdogIncidents(about),
     ),
-    known: KEYS.map((key) => [rows.knowsEvent('ops', key), rows.knowsEvent('boss', key), rows.keyState(key)]),
-    keyOn: ['discord', 'ntfy'].map((name) => KEYS.map((key) => rows.keyOn(name, key))),
+    known: KEYS.map((key) => [
+      rows.hasReceiverEvent('ops', key),
+      rows.hasReceiverEvent('boss', key),
+      rows.getEventDeliveryState(key),
+    ]),
+    getChannelDeliveryState: ['discord', 'ntfy'].map((name) =>
+      KEYS.map((key) => rows.getChannelDeliveryState(name, key)),
+    ),
     nextMs: ['discord', 'ntfy'].map((name) => rows.nextDeliveryMs(name)),
     kept: Object.fromEntries(rows.kept('drill')),
   }
@@ -203,14 +209,14 @@ function listsOf(store: AlertStore): unknown {
       store.listDeliveries({ incident: 1, limit: 9 }),
     ],
     queues: store.queues().toSorted((a, b) => a.channel.localeCompare(b.channel)),
-    waiting: store.oldestWaiting(),
+    waiting: store.oldestPendingTimes(),
   }
 }
 
 test('the in-memory alert store behaves like the SQLite store', () => {
   fc.assert(
     fc.property(fc.array(steps, { maxLength: 30, size: 'max' }), (all) => {
-      const { alerts, database } = alertsInMemory()
+      const { alerts, database } = openInMemoryAlertStore()
       const standIn = new MemoryAlertStore()
       for (const { name, run } of all) {
         expect(transactOrThrow(alerts, run), name).toEqual(transactOrThrow(standIn, run))

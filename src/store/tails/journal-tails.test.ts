@@ -4,16 +4,16 @@ import { DatabaseSync } from 'node:sqlite'
 import fc from 'fast-check'
 import { afterEach, beforeEach, describe, expect, test } from 'vitest'
 import type { JournalTails, NodeObservation, RebootRecord } from '../../ports/journal-tails.ts'
-import { openOrFail, putHost, removeDirectory, temporaryDirectory } from '../samples.ts'
+import { createStoreTempDirectory, openOrFail, putHost, removeDirectory } from '../samples.ts'
 import type { Store } from '../store.ts'
-import { unavailableStore } from '../unavailable.ts'
-import { newestLinesWithin } from './limits.ts'
+import { createUnavailableStore } from '../unavailable.ts'
+import { trimToNewestLines } from './limits.ts'
 import { MemoryJournalTails } from './memory-tails.ts'
 
 let directory: string
 let store: Store
 beforeEach(() => {
-  directory = temporaryDirectory()
+  directory = createStoreTempDirectory()
   store = openOrFail(directory)
 })
 afterEach(() => {
@@ -188,7 +188,7 @@ describe('journal tails', () => {
   })
 
   test('journal tails are kept in memory if there is no store', () => {
-    const { tails } = unavailableStore('x', { ok: false, code: 'full', sentence: 'The disk is full.' })
+    const { tails } = createUnavailableStore('x', { ok: false, code: 'full', sentence: 'The disk is full.' })
     tails.add(PVE1, 'a', ['x'])
     expect(tails.tail(PVE1, 'a')).toEqual(['x'])
     expect(tails.flush()).toMatchObject({ ok: false, code: 'full' })
@@ -209,7 +209,7 @@ test('the tails on disk and in memory agree regardless of when they are flushed'
   )
   fc.assert(
     fc.property(fc.array(step, { maxLength: 30 }), (steps) => {
-      const own = temporaryDirectory()
+      const own = createStoreTempDirectory()
       const opened = openOrFail(own)
       const memory = new MemoryJournalTails()
       for (const each of steps) {
@@ -237,8 +237,8 @@ test('the tails on disk and in memory agree regardless of when they are flushed'
 })
 
 test('trimming keeps the newest lines that fit', () => {
-  expect(newestLinesWithin(['a', 'bb', 'ccc'], { lines: 9, characters: 5 })).toEqual(['bb', 'ccc'])
-  expect(newestLinesWithin(['a', 'bb', 'ccc'], { lines: 1, characters: 5 })).toEqual(['ccc'])
-  expect(newestLinesWithin(['aaaa'], { lines: 1, characters: 3 })).toEqual([])
-  expect(newestLinesWithin([], { lines: 1, characters: 3 })).toEqual([])
+  expect(trimToNewestLines(['a', 'bb', 'ccc'], { lines: 9, characters: 5 })).toEqual(['bb', 'ccc'])
+  expect(trimToNewestLines(['a', 'bb', 'ccc'], { lines: 1, characters: 5 })).toEqual(['ccc'])
+  expect(trimToNewestLines(['aaaa'], { lines: 1, characters: 3 })).toEqual([])
+  expect(trimToNewestLines([], { lines: 1, characters: 3 })).toEqual([])
 })

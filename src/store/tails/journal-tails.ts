@@ -1,12 +1,12 @@
 import type { CommitOutcome } from '../../ports/journal.ts'
 import type { JournalTails, KernelLine, NodeKey, NodeObservation, RebootRecord } from '../../ports/journal-tails.ts'
-import { failureOf } from '../failure.ts'
+import { toStoreFailure } from '../failure.ts'
 import type { Writer } from '../writer.ts'
-import { LIMITS, MAX_CHARACTERS_PER_FLUSH, newestLinesWithin } from './limits.ts'
+import { MAX_CHARACTERS_PER_FLUSH, TAIL_LIMITS, trimToNewestLines } from './limits.ts'
 import { MemoryJournalTails, type TailBatch } from './memory-tails.ts'
 import { TailRows } from './tail-rows.ts'
 
-const WRITE_FAILED = 'Could not save the journal entries collected from the nodes'
+const WRITE_FAILURE_MESSAGE = 'Could not save the journal entries collected from the nodes'
 
 /** Stores journal tails in the state database, through its single writer. Data stays in memory until it is flushed. */
 export class SqliteJournalTails implements JournalTails {
@@ -25,7 +25,7 @@ export class SqliteJournalTails implements JournalTails {
 
   tail(node: NodeKey, boot: string): readonly string[] {
     const written = this.#read([], () => this.#rows.lines(node, boot))
-    return newestLinesWithin([...written, ...this.#writeBuffer.tail(node, boot)], LIMITS)
+    return trimToNewestLines([...written, ...this.#writeBuffer.tail(node, boot)], TAIL_LIMITS)
   }
 
   addKernelLine(host: string, line: KernelLine): void {
@@ -34,9 +34,9 @@ export class SqliteJournalTails implements JournalTails {
 
   kernelLines(host: string, sinceMs: number): readonly KernelLine[] | undefined {
     const written = this.#read(undefined, () => this.#rows.kernelLines(host, sinceMs))
-    const waiting = this.#writeBuffer.kernelLines(host, sinceMs)
-    if (written === undefined) return waiting
-    return [...written, ...(waiting ?? [])].slice(-LIMITS.kernelLines)
+    const buffered = this.#writeBuffer.kernelLines(host, sinceMs)
+    if (written === undefined) return buffered
+    return [...written, ...(buffered ?? [])].slice(-TAIL_LIMITS.kernelLines)
   }
 
   see(node: NodeObservation): void {
@@ -52,23 +52,23 @@ export class SqliteJournalTails implements JournalTails {
   }
 
   judged(node: NodeKey, limit: number): readonly RebootRecord[] {
-    const waiting = this.#writeBuffer.judged(node, limit)
+    const buffered = this.#writeBuffer.judged(node, limit)
     const written = this.#read([], () => this.#rows.judged(node, limit))
-    return [...waiting, ...written].slice(0, Math.max(0, limit))
+    return [...buffered, ...written].slice(0, Math.max(0, limit))
   }
 
   flush(): CommitOutcome & { readonly more?: boolean } {
-    const part = this.#writeBuffer.take(MAX_CHARACTERS_PER_FLUSH)
-    if (isEmpty(part)) return { ok: true, more: false }
-    const written = this.#write(part)
-    if (written.ok) return { ok: true, more: part.more }
-    this.#writeBuffer.restoreBatch(part)
+    const batch = this.#writeBuffer.take(MAX_CHARACTERS_PER_FLUSH)
+    if (isEmpty(batch)) return { ok: true, more: false }
+    const written = this.#write(batch)
+    if (written.ok) return { ok: true, more: batch.more }
+    this.#writeBuffer.restoreBatch(batch)
     return written
   }
 
   #write({ journals, kernelLines, seen, judged }: TailBatch): CommitOutcome {
     try {
-      return this.#writer.write(WRITE_FAILED, () => {
+      return this.#writer.write(WRITE_FAILURE_MESSAGE, () => {
         for (const boot of journals) this.#rows.addLines(boot)
         for (const [host, lines] of Map.groupBy(kernelLines, ({ host }) => host)) this.#rows.addKernelLines(host, lines)
         for (const node of seen) this.#rows.see(node)
@@ -76,17 +76,17 @@ export class SqliteJournalTails implements JournalTails {
       })
     } catch (error) {
       // SQLite rejected one of the values.
-      return failureOf(error, WRITE_FAILED)
+      return toStoreFailure(error, WRITE_FAILURE_MESSAGE)
     }
   }
 
-  /** Returns `otherwise` if the disk cannot be read, so that the data in memory is still usable. */
-  #read<T>(otherwise: T, read: () => T): T {
-    if (this.#writer.closed) return otherwise
+  /** Returns `fallback` if the disk cannot be read, so that the data in memory is still usable. */
+  #read<T>(fallback: T, read: () => T): T {
+    if (this.#writer.closed) return fallback
     try {
       return read()
     } catch {
-      return otherwise
+      return fallback
     }
   }
 }

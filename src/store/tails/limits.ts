@@ -1,5 +1,5 @@
 /** The retention limits. The oldest data is dropped when a limit is exceeded. */
-export const LIMITS = {
+export const TAIL_LIMITS = {
   /** The limits for the journal of one boot. */
   lines: 2_000,
   characters: 512 * 1024,
@@ -17,15 +17,15 @@ export const LIMITS = {
 export const MAX_CHARACTERS_PER_FLUSH = 256 * 1024
 
 /** Returns the newest lines that fit within the limits. */
-export function newestLinesWithin(
+export function trimToNewestLines(
   lines: readonly string[],
   max: { readonly lines: number; readonly characters: number },
 ) {
-  let from = Math.max(0, lines.length - max.lines)
+  let startIndex = Math.max(0, lines.length - max.lines)
   let characters = 0
-  for (let index = lines.length - 1; index >= from; index -= 1) {
+  for (let index = lines.length - 1; index >= startIndex; index -= 1) {
     characters += lines[index]?.length ?? 0
-    if (characters > max.characters) from = index + 1
+    if (characters > max.characters) startIndex = index + 1
   }
-  return from === 0 ? lines : lines.slice(from)
+  return startIndex === 0 ? lines : lines.slice(startIndex)
 }

@@ -1,6 +1,6 @@
 import type { CommitOutcome } from '../../ports/journal.ts'
 import type { JournalTails, KernelLine, NodeKey, NodeObservation, RebootRecord } from '../../ports/journal-tails.ts'
-import { LIMITS, newestLinesWithin } from './limits.ts'
+import { TAIL_LIMITS, trimToNewestLines } from './limits.ts'
 
 export type BootLines = NodeKey & { readonly boot: string; readonly lines: readonly string[] }
 
@@ -21,54 +21,62 @@ export class MemoryJournalTails implements JournalTails {
   }
 
   add(node: NodeKey, boot: string, lines: readonly string[]): void {
-    const clean = lines.map((line) => line.replaceAll(/[\r\n]+/g, ' '))
-    const boots = entryOf(this.#tails, keyOf(node), LIMITS.nodes, () => new Map<string, BootLines>())
-    const before = boots.get(boot)?.lines ?? []
+    const sanitizedLines = lines.map((line) => line.replaceAll(/[\r\n]+/g, ' '))
+    const boots = getOrCreateEntry(
+      this.#tails,
+      toNodeMapKey(node),
+      TAIL_LIMITS.nodes,
+      () => new Map<string, BootLines>(),
+    )
+    const previousLines = boots.get(boot)?.lines ?? []
     boots.delete(boot)
     boots.set(boot, {
       cluster: node.cluster,
       node: node.node,
       boot,
-      lines: newestLinesWithin([...before, ...clean], LIMITS),
+      lines: trimToNewestLines([...previousLines, ...sanitizedLines], TAIL_LIMITS),
     })
-    for (const old of [...boots.keys()].slice(0, -LIMITS.boots)) boots.delete(old)
+    for (const oldKey of [...boots.keys()].slice(0, -TAIL_LIMITS.boots)) boots.delete(oldKey)
   }
 
   tail(node: NodeKey, boot: string): readonly string[] {
-    return this.#tails.get(keyOf(node))?.get(boot)?.lines ?? []
+    return this.#tails.get(toNodeMapKey(node))?.get(boot)?.lines ?? []
   }
 
   addKernelLine(host: string, line: KernelLine): void {
-    const lines = entryOf(this.#kernelLines, host, LIMITS.hosts, (): KernelLine[] => [])
+    const lines = getOrCreateEntry(this.#kernelLines, host, TAIL_LIMITS.hosts, (): KernelLine[] => [])
     lines.push({ ...line, text: line.text.replaceAll(/[\r\n]+/g, ' ') })
-    if (lines.length >= 2 * LIMITS.kernelLines) lines.splice(0, lines.length - LIMITS.kernelLines)
+    if (lines.length >= 2 * TAIL_LIMITS.kernelLines) lines.splice(0, lines.length - TAIL_LIMITS.kernelLines)
   }
 
   kernelLines(host: string, sinceMs: number): readonly KernelLine[] | undefined {
     return this.#kernelLines
       .get(host)
-      ?.slice(-LIMITS.kernelLines)
+      ?.slice(-TAIL_LIMITS.kernelLines)
       .filter(({ atMs }) => atMs >= sinceMs)
   }
 
   see(node: NodeObservation): void {
-    this.#observations.delete(keyOf(node))
-    this.#observations.set(keyOf(node), node)
-    for (const old of [...this.#observations.keys()].slice(0, -LIMITS.nodes)) this.#observations.delete(old)
+    this.#observations.delete(toNodeMapKey(node))
+    this.#observations.set(toNodeMapKey(node), node)
+    for (const oldKey of [...this.#observations.keys()].slice(0, -TAIL_LIMITS.nodes)) this.#observations.delete(oldKey)
   }
 
   seen(node: NodeKey): NodeObservation | undefined {
-    return this.#observations.get(keyOf(node))
+    return this.#observations.get(toNodeMapKey(node))
   }
 
   addReboot(reboot: RebootRecord): void {
-    const all = entryOf(this.#reboots, keyOf(reboot), LIMITS.nodes, (): RebootRecord[] => [])
-    all.push(reboot)
-    if (all.length > LIMITS.reboots) all.shift()
+    const reboots = getOrCreateEntry(this.#reboots, toNodeMapKey(reboot), TAIL_LIMITS.nodes, (): RebootRecord[] => [])
+    reboots.push(reboot)
+    if (reboots.length > TAIL_LIMITS.reboots) reboots.shift()
   }
 
   judged(node: NodeKey, limit: number): readonly RebootRecord[] {
-    return (this.#reboots.get(keyOf(node)) ?? []).slice(-Math.max(0, limit)).toReversed().slice(0, Math.max(0, limit))
+    return (this.#reboots.get(toNodeMapKey(node)) ?? [])
+      .slice(-Math.max(0, limit))
+      .toReversed()
+      .slice(0, Math.max(0, limit))
   }
 
   flush(): CommitOutcome {
@@ -78,17 +86,17 @@ export class MemoryJournalTails implements JournalTails {
   /** Removes and returns a batch to write, with about `characters` characters of journal lines. */
   take(characters: number): TailBatch {
     const journals: BootLines[] = []
-    let room = characters
+    let remainingCharacters = characters
     for (const boots of this.#tails.values()) {
       for (const [boot, lines] of boots) {
-        if (room <= 0) break
+        if (remainingCharacters <= 0) break
         boots.delete(boot)
         journals.push(lines)
-        room -= lines.lines.reduce((sum, line) => sum + line.length, 0)
+        remainingCharacters -= lines.lines.reduce((sum, line) => sum + line.length, 0)
       }
     }
     const kernelLines = [...this.#kernelLines].flatMap(([host, lines]) => lines.map((line) => ({ host, ...line })))
-    const part = {
+    const batch = {
       journals,
       kernelLines,
       seen: [...this.#observations.values()],
@@ -97,23 +105,23 @@ export class MemoryJournalTails implements JournalTails {
     this.#kernelLines.clear()
     this.#observations.clear()
     this.#reboots.clear()
-    return { ...part, more: [...this.#tails.values()].some((boots) => boots.size > 0) }
+    return { ...batch, more: [...this.#tails.values()].some((boots) => boots.size > 0) }
   }
 
   /** Puts back a batch that could not be written, ahead of any data that has arrived since. */
   restoreBatch({ journals, kernelLines, seen, judged }: TailBatch): void {
     for (const { boot, lines, ...node } of journals) {
-      const since = this.tail(node, boot)
-      this.#tails.get(keyOf(node))?.delete(boot)
-      this.add(node, boot, [...lines, ...since])
+      const newerLines = this.tail(node, boot)
+      this.#tails.get(toNodeMapKey(node))?.delete(boot)
+      this.add(node, boot, [...lines, ...newerLines])
     }
-    const later = [...this.#kernelLines].flatMap(([host, lines]) => lines.map((line) => ({ host, ...line })))
+    const newerKernelLines = [...this.#kernelLines].flatMap(([host, lines]) => lines.map((line) => ({ host, ...line })))
     this.#kernelLines.clear()
-    for (const { host, ...line } of [...kernelLines, ...later]) this.addKernelLine(host, line)
-    for (const node of seen) if (!this.#observations.has(keyOf(node))) this.see(node)
-    const newer = [...this.#reboots.values()].flat()
+    for (const { host, ...line } of [...kernelLines, ...newerKernelLines]) this.addKernelLine(host, line)
+    for (const node of seen) if (!this.#observations.has(toNodeMapKey(node))) this.see(node)
+    const newerReboots = [...this.#reboots.values()].flat()
     this.#reboots.clear()
-    for (const reboot of [...judged, ...newer]) this.addReboot(reboot)
+    for (const reboot of [...judged, ...newerReboots]) this.addReboot(reboot)
   }
 }
 
@@ -125,17 +133,17 @@ export type TailBatch = {
   readonly more: boolean
 }
 
-export function keyOf({ cluster, node }: NodeKey): string {
+export function toNodeMapKey({ cluster, node }: NodeKey): string {
   return JSON.stringify([cluster, node])
 }
 
 /** Returns the entry for a key and creates it if necessary. If the map is full, the oldest key is evicted. */
-function entryOf<T>(map: Map<string, T>, key: string, max: number, make: () => T): T {
-  const known = map.get(key)
-  if (known !== undefined) return known
+function getOrCreateEntry<T>(map: Map<string, T>, key: string, max: number, create: () => T): T {
+  const existing = map.get(key)
+  if (existing !== undefined) return existing
   const [oldest] = map.keys()
   if (map.size >= max && oldest !== undefined) map.delete(oldest)
-  const made = make()
-  map.set(key, made)
-  return made
+  const created = create()
+  map.set(key, created)
+  return created
 }

@@ -2,7 +2,7 @@ import type { DatabaseSync } from 'node:sqlite'
 import { parseJsonObject } from '../../core/json.ts'
 import { REBOOT_CAUSES } from '../../core/reboots/types.ts'
 import type { KernelLine, NodeKey, NodeObservation, RebootRecord } from '../../ports/journal-tails.ts'
-import { LIMITS } from './limits.ts'
+import { TAIL_LIMITS } from './limits.ts'
 import type { BootLines } from './memory-tails.ts'
 
 /**
@@ -15,9 +15,9 @@ export class TailRows {
   constructor(database: DatabaseSync) {
     const statements = new Map<string, ReturnType<DatabaseSync['prepare']>>()
     this.#prepare = (sql) => {
-      const known = statements.get(sql) ?? database.prepare(sql)
-      statements.set(sql, known)
-      return known
+      const statement = statements.get(sql) ?? database.prepare(sql)
+      statements.set(sql, statement)
+      return statement
     }
   }
 
@@ -43,10 +43,10 @@ export class TailRows {
     for (const { atMs, text } of lines) insert.run(host, atMs, text)
     this.#prepare(
       'delete from kernel_line where host = ? and id <= (select id from kernel_line where host = ? order by id desc limit 1 offset ?)',
-    ).run(host, host, LIMITS.kernelLines)
+    ).run(host, host, TAIL_LIMITS.kernelLines)
     this.#prepare(
       'delete from kernel_line where host in (select host from kernel_line group by host order by max(id) desc limit -1 offset ?)',
-    ).run(LIMITS.hosts)
+    ).run(TAIL_LIMITS.hosts)
   }
 
   /** Returns a host's kernel lines since `sinceMs`, or undefined if there are none of any age. */
@@ -65,7 +65,7 @@ export class TailRows {
     this.#prepare(
       `delete from seen_node where (select count(*) from seen_node) > ?
        and (cluster, node) in (select cluster, node from seen_node order by json_extract(value, '$.seenMs') limit 1)`,
-    ).run(LIMITS.nodes)
+    ).run(TAIL_LIMITS.nodes)
   }
 
   seen({ cluster, node }: NodeKey): NodeObservation | undefined {
@@ -81,7 +81,7 @@ export class TailRows {
     this.#prepare(
       `delete from judged_reboot where cluster = ? and node = ? and id <=
        (select id from judged_reboot where cluster = ? and node = ? order by id desc limit 1 offset ?)`,
-    ).run(cluster, node, cluster, node, LIMITS.reboots)
+    ).run(cluster, node, cluster, node, TAIL_LIMITS.reboots)
   }
 
   judged({ cluster, node }: NodeKey, limit: number): readonly RebootRecord[] {
@@ -107,25 +107,25 @@ export class TailRows {
   #trimToLimits(node: NodeKey, boot: string): void {
     let lines = 0
     let characters = 0
-    const tooMuch = this.#selectChunks(node, boot).find((piece, index) => {
-      lines += Number(piece.line_count)
-      characters += Number(piece.characters)
-      return index > 0 && (lines > LIMITS.lines || characters > LIMITS.characters)
+    const firstExcessChunk = this.#selectChunks(node, boot).find((chunk, index) => {
+      lines += Number(chunk.line_count)
+      characters += Number(chunk.characters)
+      return index > 0 && (lines > TAIL_LIMITS.lines || characters > TAIL_LIMITS.characters)
     })
-    if (tooMuch === undefined) return
+    if (firstExcessChunk === undefined) return
     const sql = 'delete from journal_piece where cluster = ? and node = ? and boot = ? and id <= ?'
-    this.#prepare(sql).run(node.cluster, node.node, boot, Number(tooMuch.id))
+    this.#prepare(sql).run(node.cluster, node.node, boot, Number(firstExcessChunk.id))
   }
 
   #pruneOldBoots({ cluster, node }: NodeKey): void {
     this.#prepare(
       `delete from journal_piece where cluster = ? and node = ? and boot not in
        (select boot from journal_piece where cluster = ? and node = ? group by boot order by max(id) desc limit ?)`,
-    ).run(cluster, node, cluster, node, LIMITS.boots)
+    ).run(cluster, node, cluster, node, TAIL_LIMITS.boots)
     this.#prepare(
       `delete from journal_piece where (cluster, node) in
        (select cluster, node from journal_piece group by cluster, node order by max(id) desc limit -1 offset ?)`,
-    ).run(LIMITS.nodes)
+    ).run(TAIL_LIMITS.nodes)
   }
 }
 

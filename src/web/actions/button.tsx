@@ -1,7 +1,7 @@
 import type { Action } from '../../api/page.ts'
+import { Observable } from '../data/observable.ts'
 import { isKiosk, route } from '../data/route.ts'
 import { session } from '../data/session.ts'
-import { Observable } from '../data/shared.ts'
 import { actionLabels, isDangerous } from './catalog.ts'
 
 /** The action that the dialog currently shows. */

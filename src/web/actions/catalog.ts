@@ -1,5 +1,5 @@
 import type { Action } from '../../api/page.ts'
-import { DEFAULT_REASON } from '../../api/words/power.ts'
+import { DEFAULT_REASON } from '../../api/text/power.ts'
 
 /** Pauses, maintenance, silences, disarming and power-offs from the page expire after an hour by default. */
 export const DEFAULT_DURATION_MS = 3_600_000

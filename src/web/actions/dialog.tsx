@@ -1,17 +1,17 @@
 import { useLayoutEffect, useRef, useState } from 'preact/hooks'
 import { type Action, PAGE_PATHS, type Preview, type StatusMessage } from '../../api/page.ts'
 import type { Session } from '../../api/session.ts'
-import { type Reply, SLOW_TIMEOUT_MS } from '../data/call.ts'
+import { type Reply, SLOW_TIMEOUT_MS } from '../data/api-client.ts'
+import { useObservable } from '../data/observable.ts'
 import { post } from '../data/session.ts'
-import { useObservable } from '../data/shared.ts'
 import { TextField } from '../parts/fields.tsx'
+import { InlineText, SentenceList, StatusList } from '../parts/text.tsx'
 import { Note } from '../parts/tone.tsx'
-import { InlineText, SentenceList, StatusList } from '../parts/words.tsx'
 import { LoginForm } from '../screens/login.tsx'
 import { proposeAction, proposedAction } from './button.tsx'
 import { actionLabels, isDangerous, NOTE_FIELD } from './catalog.ts'
 import { ActionOptions } from './options.tsx'
-import { type ActionResponse, outcomeOf } from './outcome.ts'
+import { type ActionResponse, describeActionReply } from './outcome.ts'
 
 const MAX_NOTE_LENGTH = 500
 
@@ -42,7 +42,7 @@ function Dialog({ action, who }: { action: Action; who: Session }) {
     // Requests to switch power use the short timeout, because a browser may resend a pending request when its
     // connection breaks. A request that is resent late could start a second power cycle.
     const timeoutMs = action.order === 'switch' ? undefined : SLOW_TIMEOUT_MS
-    setOutcome(outcomeOf(await post<ActionResponse>(path, body, timeoutMs)))
+    setOutcome(describeActionReply(await post<ActionResponse>(path, body, timeoutMs)))
   }
   return (
     <dialog ref={dialog} aria-labelledby="action" onClose={({ currentTarget }) => currentTarget.isConnected && close()}>
@@ -60,7 +60,7 @@ function Dialog({ action, who }: { action: Action; who: Session }) {
             {outcome === 'sent' ? 'Stop waiting' : 'Close'}
           </button>
         ) : who.mayAct ? (
-          <Confirmation action={action} send={send} />
+          <ConfirmationForm action={action} send={send} />
         ) : (
           <>
             <p>
@@ -79,39 +79,47 @@ function Dialog({ action, who }: { action: Action; who: Session }) {
   )
 }
 
-function Confirmation({ action, send }: { action: Action; send: (call: Preview['call']) => void }) {
-  const [shown, setShown] = useState<{ of: Action; reply: Reply<Preview>; changed?: boolean }>()
+function ConfirmationForm({ action, send }: { action: Action; send: (call: Preview['call']) => void }) {
+  const [previewState, setPreviewState] = useState<{ of: Action; reply: Reply<Preview>; changed?: boolean }>()
   const [note, setNote] = useState('')
-  const [typed, setTyped] = useState('')
+  const [typedName, setTypedName] = useState('')
   const [checking, setChecking] = useState(false)
   /** This counter increases with each preview and when the dialog closes, so that outdated responses are ignored. */
-  const turn = useRef(0)
-  const ask = async (about: Action) => {
-    const mine = ++turn.current
+  const latestRequestId = useRef(0)
+  const requestPreview = async (previewedAction: Action) => {
+    const requestId = ++latestRequestId.current
     setChecking(true)
     // The preview for a guest polls its storage, which is slow while that storage is unreachable.
-    const reply = await post<Preview>(PAGE_PATHS.preview, about, 'guest' in about ? SLOW_TIMEOUT_MS : undefined)
-    if (mine !== turn.current) return undefined
+    const reply = await post<Preview>(
+      PAGE_PATHS.preview,
+      previewedAction,
+      'guest' in previewedAction ? SLOW_TIMEOUT_MS : undefined,
+    )
+    if (requestId !== latestRequestId.current) return undefined
     setChecking(false)
     return reply
   }
-  const check = async () => {
-    const reply = await ask(action)
-    if (reply) setShown({ of: action, reply })
+  const refreshPreview = async () => {
+    const reply = await requestPreview(action)
+    if (reply) setPreviewState({ of: action, reply })
   }
   useLayoutEffect(() => {
-    void check()
+    void refreshPreview()
     return () => {
-      turn.current += 1
+      latestRequestId.current += 1
     }
   }, [action])
 
-  const preview = shown?.reply.ok ? shown.reply.value : undefined
-  const obstacle = shown?.reply.ok === false ? `${shown.reply.sentence} Nothing was done.` : preview?.refused?.sentence
+  const preview = previewState?.reply.ok ? previewState.reply.value : undefined
+  const errorMessage =
+    previewState?.reply.ok === false ? `${previewState.reply.sentence} Nothing was done.` : preview?.refused?.sentence
   const name = preview?.typeToConfirm
   const noteField = NOTE_FIELD[action.order]
   const ready =
-    shown?.of === action && !checking && obstacle === undefined && (name === undefined || typed.trim() === name)
+    previewState?.of === action &&
+    !checking &&
+    errorMessage === undefined &&
+    (name === undefined || typedName.trim() === name)
 
   /**
    * Preview again before sending, because the dialog may have been open for an hour and the effect may have changed.
@@ -119,27 +127,27 @@ function Confirmation({ action, send }: { action: Action; send: (call: Preview['
   const confirm = async (event: Event) => {
     event.preventDefault()
     if (!ready) return
-    const reply = await ask(noteField && note.trim() ? { ...action, [noteField]: note.trim() } : action)
+    const reply = await requestPreview(noteField && note.trim() ? { ...action, [noteField]: note.trim() } : action)
     if (reply === undefined) return
     if (reply.ok && reply.value.basis === preview?.basis && reply.value.refused === undefined)
       return send(reply.value.call)
-    setTyped('')
-    setShown({ of: action, reply, changed: reply.ok })
+    setTypedName('')
+    setPreviewState({ of: action, reply, changed: reply.ok })
   }
 
   return (
     <form class="stack" onSubmit={confirm}>
       <ActionOptions action={action} set={proposeAction} refusal={preview?.refused?.code} />
       <div class="stack" aria-live="polite" aria-busy={checking}>
-        {shown === undefined && <p class="dim">Checking what would happen…</p>}
-        {shown?.changed && (
+        {previewState === undefined && <p class="dim">Checking what would happen…</p>}
+        {previewState?.changed && (
           <Note tone="info">
             Something changed while this dialog was open, so nothing was done. Please review it again.
           </Note>
         )}
         {preview && preview.will.length > 0 && (
           <div class="tight">
-            <h3>What {obstacle ? 'would' : 'will'} happen</h3>
+            <h3>What {errorMessage ? 'would' : 'will'} happen</h3>
             <SentenceList of={preview.will} />
           </div>
         )}
@@ -149,13 +157,13 @@ function Confirmation({ action, send }: { action: Action; send: (call: Preview['
             <SentenceList of={preview.against} />
           </Note>
         )}
-        {obstacle && (
+        {errorMessage && (
           <Note tone="critical">
-            <InlineText text={obstacle} />
+            <InlineText text={errorMessage} />
           </Note>
         )}
       </div>
-      {preview && !obstacle && (
+      {preview && !errorMessage && (
         <>
           {noteField && (
             <TextField
@@ -172,8 +180,8 @@ function Confirmation({ action, send }: { action: Action; send: (call: Preview['
                   Type <b>{name}</b> to confirm
                 </>
               }
-              value={typed}
-              set={setTyped}
+              value={typedName}
+              set={setTypedName}
             />
           )}
         </>
@@ -182,8 +190,8 @@ function Confirmation({ action, send }: { action: Action; send: (call: Preview['
         <button type="button" onClick={close}>
           Cancel
         </button>
-        {obstacle ? (
-          <button key="check" type="button" disabled={checking} onClick={check}>
+        {errorMessage ? (
+          <button key="check" type="button" disabled={checking} onClick={refreshPreview}>
             Check again
           </button>
         ) : (

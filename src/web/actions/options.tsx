@@ -1,10 +1,10 @@
 import type { Action } from '../../api/page.ts'
 import { liveOverview } from '../data/live.ts'
-import { Checkbox, type Options, SelectField } from '../parts/fields.tsx'
+import { Checkbox, SelectField, type SelectOptions } from '../parts/fields.tsx'
 import { POWER_ACTION_LABELS, switchAction } from './catalog.ts'
 
 const HOUR_MS = 3_600_000
-const DURATIONS: Options<number> = [
+const DURATIONS: SelectOptions<number> = [
   [HOUR_MS / 4, '15 minutes'],
   [HOUR_MS, '1 hour'],
   [4 * HOUR_MS, '4 hours'],
@@ -12,12 +12,12 @@ const DURATIONS: Options<number> = [
   [24 * HOUR_MS, '1 day'],
   [168 * HOUR_MS, '1 week'],
 ]
-const DELAYS: Options<number> = [5, 10, 15, 30, 60].map((minutes) => [minutes * 60_000, `${minutes} minutes`])
+const DELAYS: SelectOptions<number> = [5, 10, 15, 30, 60].map((minutes) => [minutes * 60_000, `${minutes} minutes`])
 /**
  * Each duration is longer than the request timeout of a switch order, so that a resent request cannot start a second
  * power cycle.
  */
-const POWER_OFF_DURATIONS: Options<number> = [
+const POWER_OFF_DURATIONS: SelectOptions<number> = [
   [0, 'the default'],
   [30_000, '30 seconds'],
   [60_000, '1 minute'],
@@ -69,7 +69,7 @@ export function ActionOptions({ action, set, refusal }: Props) {
             <Checkbox
               label="Switch this outlet even though it is protected"
               value={action.protected === true}
-              set={(yes) => set({ ...action, protected: yes })}
+              set={(checked) => set({ ...action, protected: checked })}
             />
           )}
         </>
@@ -111,7 +111,7 @@ export function ActionOptions({ action, set, refusal }: Props) {
           <Checkbox
             label="Security updates only"
             value={action.securityOnly ?? liveOverview.value.overview?.updates?.securityOnly === true}
-            set={(yes) => set({ ...action, securityOnly: yes })}
+            set={(checked) => set({ ...action, securityOnly: checked })}
           />
           <IgnoreWindowCheckbox value={action.now} set={(now) => set({ ...action, now })} />
         </>
@@ -164,7 +164,7 @@ export function ActionOptions({ action, set, refusal }: Props) {
             <Checkbox
               label="Accept that the cluster may lose quorum"
               value={action.acceptsQuorumLoss === true}
-              set={(yes) => set({ ...action, acceptsQuorumLoss: yes })}
+              set={(checked) => set({ ...action, acceptsQuorumLoss: checked })}
             />
           )}
         </>

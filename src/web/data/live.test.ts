@@ -1,5 +1,5 @@
 import { afterEach, beforeEach, expect, test, vi } from 'vitest'
-import { HEARTBEAT_MS } from '../../api/page.ts'
+import { STREAM_HEARTBEAT_MS } from '../../api/page.ts'
 
 // These tests use virtual time for cases that are too slow or impossible in a real browser. The others are in
 // test/page/.
@@ -52,7 +52,7 @@ async function openPage() {
     for (const stream of streams) stream.onmessage?.({ data: JSON.stringify(update(lagMs)) })
   }
   const hide = (hidden: boolean) => Object.assign(document, { hidden }).dispatchEvent(new Event('visibilitychange'))
-  page.stayConnected()
+  page.startLiveUpdates()
   await vi.advanceTimersByTimeAsync(0)
   send()
   return { page, watchdog, streams, send, hide, reload }
@@ -61,7 +61,7 @@ async function openPage() {
 test('the page does not poll while its stream is on time, and leaves no timers behind', async () => {
   const { page, watchdog, send } = await openPage()
   for (let beat = 0; beat < 100; beat += 1) {
-    await vi.advanceTimersByTimeAsync(HEARTBEAT_MS)
+    await vi.advanceTimersByTimeAsync(STREAM_HEARTBEAT_MS)
     expect(page.isStale()).toBe(false)
     send()
   }
@@ -71,7 +71,7 @@ test('the page does not poll while its stream is on time, and leaves no timers b
 test('a stream that gradually falls behind is replaced by polling, and is retried later', async () => {
   const { page, streams, send } = await openPage()
   for (const lagMs of [500, 1000, 1500, 2000]) {
-    await vi.advanceTimersByTimeAsync(HEARTBEAT_MS + 500)
+    await vi.advanceTimersByTimeAsync(STREAM_HEARTBEAT_MS + 500)
     expect(streams.size).toBe(1)
     send(lagMs)
   }

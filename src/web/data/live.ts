@@ -1,23 +1,23 @@
 import {
   applyUpdate,
-  HEARTBEAT_MS,
+  type CountdownMessage,
   type Overview,
   type OverviewUpdate,
   PAGE_PATHS,
   type ServerTimeMs,
-  type TimedSentence,
+  STREAM_HEARTBEAT_MS,
 } from '../../api/page.ts'
-import { appendDeadline, durationText } from '../../api/words/format.ts'
-import { callApi, toRelativeUrl } from './call.ts'
+import { appendDeadline, formatDurationText } from '../../api/text/format.ts'
+import { callApi, toRelativeUrl } from './api-client.ts'
+import { Observable } from './observable.ts'
 import { isDenied, refreshSession, session } from './session.ts'
-import { Observable } from './shared.ts'
 
 const DAY_MS = 86_400_000
 const POLL_MS = 1_000
 /** A stream that lags by this much is either being buffered or dead. */
 const MAX_LAG_MS = 1_500
 /** Data counts as stale after this time, which is long enough for a poll to replace a lagging stream. */
-const STALE_AFTER_MS = HEARTBEAT_MS + 2 * MAX_LAG_MS
+const STALE_AFTER_MS = STREAM_HEARTBEAT_MS + 2 * MAX_LAG_MS
 const RETRY_STREAM_MS = 30_000
 
 /** The current overview. `problem` is the reason why the last request for it failed. */
@@ -42,23 +42,23 @@ export const isStale = () => liveOverview.value.problem !== undefined || dataAge
 /** Returns the current time on the watchdog's clock, regardless of this device's clock. */
 export const serverNow = (): ServerTimeMs => (lastUpdate?.now ?? 0) + dataAgeMs()
 
-export const ageOf = (moment: ServerTimeMs) => durationText(serverNow() - moment)
+export const formatServerAge = (time: ServerTimeMs) => formatDurationText(serverNow() - time)
 
-/** Formats an age like `ageOf`, but without seconds after the first minute, so that a list does not keep flickering. */
-export function roughAgeOf(moment: ServerTimeMs): string {
-  const ms = serverNow() - moment
+/** Formats an age like `formatServerAge`, but without seconds after the first minute, so that a list does not keep flickering. */
+export function formatApproximateAge(time: ServerTimeMs): string {
+  const ms = serverNow() - time
   if (ms >= 7 * DAY_MS) return `${Math.floor(ms / DAY_MS)} d`
-  return durationText(ms < 60_000 ? Math.round(ms / 1000) * 1000 : Math.floor(ms / 60_000) * 60_000)
+  return formatDurationText(ms < 60_000 ? Math.round(ms / 1000) * 1000 : Math.floor(ms / 60_000) * 60_000)
 }
 
 /** Returns the time left until `due`, or undefined if it has passed or the data is too old to count down. */
-export function msLeftUntil(due: ServerTimeMs | undefined): number | undefined {
-  const leftMs = (due ?? 0) - serverNow()
-  return leftMs < 500 || isStale() ? undefined : leftMs
+export function getRemainingMs(due: ServerTimeMs | undefined): number | undefined {
+  const remainingMs = (due ?? 0) - serverNow()
+  return remainingMs < 500 || isStale() ? undefined : remainingMs
 }
 
-export function withCountdown({ sentence, due }: TimedSentence): string {
-  const inMs = msLeftUntil(due)
+export function withCountdown({ sentence, due }: CountdownMessage): string {
+  const inMs = getRemainingMs(due)
   return appendDeadline(sentence, inMs === undefined ? undefined : { inMs })
 }
 
@@ -66,17 +66,17 @@ export function withCountdown({ sentence, due }: TimedSentence): string {
  * Keeps the overview up to date while the page is visible. A hidden tab disconnects, because a browser allows only six
  * connections per server, and every notification link that the user follows opens another tab.
  */
-export function stayConnected(): void {
-  let following: AbortController | undefined
+export function startLiveUpdates(): void {
+  let controller: AbortController | undefined
   let mayRead = true
   const restart = () => {
-    following?.abort()
-    following = new AbortController()
+    controller?.abort()
+    controller = new AbortController()
     if (!mayRead) lastUpdate = undefined
     liveOverview.set(mayRead ? liveOverview.value : {})
-    if (!document.hidden) void (mayRead ? followUpdates : awaitAccess)(following.signal)
+    if (!document.hidden) void (mayRead ? followUpdates : awaitAccess)(controller.signal)
   }
-  const wake = () => {
+  const reconnect = () => {
     if (!document.hidden) void refreshSession()
     restart()
   }
@@ -85,10 +85,10 @@ export function stayConnected(): void {
     mayRead = !mayRead
     restart()
   })
-  document.addEventListener('visibilitychange', wake)
-  addEventListener('online', wake)
+  document.addEventListener('visibilitychange', reconnect)
+  addEventListener('online', reconnect)
   addEventListener('offline', restart)
-  wake()
+  reconnect()
 }
 
 /**
@@ -102,7 +102,7 @@ async function awaitAccess(signal: AbortSignal): Promise<void> {
 async function followUpdates(signal: AbortSignal): Promise<void> {
   let streamAtMs = 0
   while (!signal.aborted) {
-    const pause = sleep(POLL_MS)
+    const pollDelay = sleep(POLL_MS)
     // The first attempt uses a short timeout, in case the connection is dead. A retry uses the longer default timeout,
     // in case the network is merely slow.
     const timeoutMs = lastUpdate !== undefined && liveOverview.value.problem === undefined ? STALE_AFTER_MS : undefined
@@ -113,32 +113,32 @@ async function followUpdates(signal: AbortSignal): Promise<void> {
       if (session.value === undefined || liveOverview.value.problem !== undefined) void refreshSession()
       receiveUpdate(reply.value)
       if (performance.now() >= streamAtMs) {
-        const ending = await streamUpdates(reply.value.now, signal)
-        if (ending === 'unusable') streamAtMs = performance.now() + RETRY_STREAM_MS
+        const endReason = await streamUpdates(reply.value.now, signal)
+        if (endReason === 'unusable') streamAtMs = performance.now() + RETRY_STREAM_MS
       }
     } else {
       liveOverview.set({ ...liveOverview.value, problem: reply.sentence })
       streamAtMs = 0
     }
-    await pause
+    await pollDelay
   }
 }
 
 type StreamEndReason = 'closed' | 'unusable' | 'aborted'
 
 /**
- * Applies streamed updates for as long as they arrive on time. `opened` is the server time from a poll, which proxies
+ * Applies streamed updates for as long as they arrive on time. `openedAt` is the server time from a poll, which proxies
  * do not buffer.
  */
-function streamUpdates(opened: ServerTimeMs, signal: AbortSignal): Promise<StreamEndReason> {
+function streamUpdates(openedAt: ServerTimeMs, signal: AbortSignal): Promise<StreamEndReason> {
   return new Promise((resolve) => {
-    const offsetMs = opened - performance.now()
+    const offsetMs = openedAt - performance.now()
     const source = new EventSource(toRelativeUrl(withLastVersion(PAGE_PATHS.stream)))
-    const end = (ending: StreamEndReason) => {
+    const end = (endReason: StreamEndReason) => {
       clearTimeout(timer)
       signal.removeEventListener('abort', abort)
       source.close()
-      resolve(ending)
+      resolve(endReason)
     }
     const abort = () => end('aborted')
     const giveUp = () => end('unusable')
@@ -149,7 +149,7 @@ function streamUpdates(opened: ServerTimeMs, signal: AbortSignal): Promise<Strea
       const update: OverviewUpdate = JSON.parse(data)
       if (performance.now() + offsetMs - update.now > MAX_LAG_MS) return giveUp()
       clearTimeout(timer)
-      timer = setTimeout(giveUp, HEARTBEAT_MS + MAX_LAG_MS)
+      timer = setTimeout(giveUp, STREAM_HEARTBEAT_MS + MAX_LAG_MS)
       source.onerror = () => end('closed')
       receiveUpdate(update)
     }
@@ -157,10 +157,10 @@ function streamUpdates(opened: ServerTimeMs, signal: AbortSignal): Promise<Strea
 }
 
 function receiveUpdate(update: OverviewUpdate): void {
-  const before = liveOverview.value.overview
-  const overview = applyUpdate(before, update)
+  const previous = liveOverview.value.overview
+  const overview = applyUpdate(previous, update)
   // Reload after an upgrade, because this script works only with the version that served it.
-  if (before !== undefined && before.watchdog.version !== overview.watchdog.version) return location.reload()
+  if (previous !== undefined && previous.watchdog.version !== overview.watchdog.version) return location.reload()
   lastUpdate = { version: update.version, now: update.now, wallMs: Date.now(), monotonicMs: performance.now() }
   liveOverview.set({ overview })
 }

@@ -1,4 +1,4 @@
-import { Observable } from './shared.ts'
+import { Observable } from './observable.ts'
 
 /** True in wall display mode, which uses larger text and offers no actions. */
 export const isKiosk = new URLSearchParams(location.search).has('kiosk')

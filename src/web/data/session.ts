@@ -1,6 +1,6 @@
 import type { LoginRequest, Session } from '../../api/session.ts'
-import { callApi, type Reply } from './call.ts'
-import { Observable } from './shared.ts'
+import { callApi, type Reply } from './api-client.ts'
+import { Observable } from './observable.ts'
 
 export const SESSION_PATH = '/api/v1/session'
 
@@ -11,10 +11,11 @@ export const session = new Observable<Session | undefined>(undefined)
 let sessionChangeCount = 0
 
 export async function refreshSession(): Promise<void> {
-  const before = sessionChangeCount
+  const initialChangeCount = sessionChangeCount
   const reply = await callApi<Session>(SESSION_PATH)
   // The server reports a login error only once, so the previous error is kept if the new response has none.
-  if (reply.ok && before === sessionChangeCount) session.set({ problem: session.value?.problem, ...reply.value })
+  if (reply.ok && initialChangeCount === sessionChangeCount)
+    session.set({ problem: session.value?.problem, ...reply.value })
 }
 
 /**
@@ -34,8 +35,8 @@ export function isDenied(reply: Reply<unknown>): boolean {
 export const logIn = (request: LoginRequest) => changeSession('login', request)
 export const logOut = () => changeSession('logout', {})
 
-async function changeSession(how: 'login' | 'logout', body: object): Promise<Reply<Session>> {
-  const reply = await post<Session>(`${SESSION_PATH}/${how}`, body)
+async function changeSession(endpoint: 'login' | 'logout', body: object): Promise<Reply<Session>> {
+  const reply = await post<Session>(`${SESSION_PATH}/${endpoint}`, body)
   if (reply.ok) {
     sessionChangeCount += 1
     session.set(reply.value)

@@ -1,8 +1,8 @@
 import type { StatusMessage } from '../../api/page.ts'
-import { durationText } from '../../api/words/format.ts'
-import { ageOf, dataAgeMs, isStale, liveOverview } from '../data/live.ts'
+import { formatDurationText } from '../../api/text/format.ts'
+import { dataAgeMs, formatServerAge, isStale, liveOverview } from '../data/live.ts'
 import { Icon } from '../parts/icon.tsx'
-import { InlineText } from '../parts/words.tsx'
+import { InlineText } from '../parts/text.tsx'
 
 /**
  * Warns that notifications are not being delivered. It is shown at the very top, because the user cannot rely on being
@@ -30,16 +30,19 @@ export function UndeliveredBanner({ remarks }: { remarks: readonly StatusMessage
 /** Warns that the displayed data is out of date, and shows its age. */
 export function ConnectionBanner() {
   const { overview, problem } = liveOverview.value
-  const lost = isStale()
-  if (!lost && !overview?.watchdog.stale) return null
+  const isDisconnected = isStale()
+  if (!isDisconnected && !overview?.watchdog.stale) return null
   const age =
-    overview && (lost ? durationText(dataAgeMs()) : ageOf(overview.watchdog.lastRound ?? overview.watchdog.started))
+    overview &&
+    (isDisconnected
+      ? formatDurationText(dataAgeMs())
+      : formatServerAge(overview.watchdog.lastRound ?? overview.watchdog.started))
   return (
     <div class="ribbon warning">
       <Icon name="warning" />
       <p>
         <span role="alert">
-          {lost ? `Connection lost. ${problem ?? ''} Reconnecting…` : 'The watchdog has stopped probing.'}
+          {isDisconnected ? `Connection lost. ${problem ?? ''} Reconnecting…` : 'The watchdog has stopped probing.'}
         </span>{' '}
         {age && `This data is ${age} old.`}
       </p>

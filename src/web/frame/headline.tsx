@@ -1,9 +1,9 @@
 import { useMemo } from 'preact/hooks'
 import type { Overview } from '../../api/page.ts'
-import { count } from '../../core/phrase.ts'
-import { describeAge, ProblemBody } from '../overview/problems.tsx'
+import { formatCount } from '../../core/format.ts'
+import { describeProblemAge, ProblemBody } from '../overview/problems.tsx'
 import { Icon } from '../parts/icon.tsx'
-import { InlineText } from '../parts/words.tsx'
+import { InlineText } from '../parts/text.tsx'
 import { Battery, StageCountdown } from './power-failure.tsx'
 
 type Props = { overview: Overview; stale: boolean }
@@ -15,26 +15,26 @@ export function Headline({ overview, stale }: Props) {
   const { headline, problems, powerFailure, ups } = overview
   const problem = problems.find(({ id }) => id === headline.problem)
   const tone = stale ? 'unknown' : headline.tone
-  const isPower = problem?.kind === 'power'
-  const next = isPower ? powerFailure?.next : undefined
+  const isPowerFailure = problem?.kind === 'power'
+  const next = isPowerFailure ? powerFailure?.next : undefined
   return (
-    <section class={`lead ${tone}`} aria-label={isPower ? 'Power failure' : 'Status'}>
+    <section class={`lead ${tone}`} aria-label={isPowerFailure ? 'Power failure' : 'Status'}>
       <div class="headline">
         <Icon name={tone} />
         <div class="row heading">
           <h1 class="summary">
             <InlineText text={stale ? `Last known: ${headline.sentence}` : headline.sentence} />
           </h1>{' '}
-          {problem && <span class="age">{describeAge(problem)}</span>}
+          {problem && <span class="age">{describeProblemAge(problem)}</span>}
         </div>
       </div>
       {problem && (
         <div class="lead-body">
-          {isPower && (
+          {isPowerFailure && (
             <div class="power">
               <StageCountdown overview={overview} />
               {ups?.units.map((unit) => (
-                <Battery key={unit.name} unit={unit} isNamed={ups.units.length > 1} />
+                <Battery key={unit.name} unit={unit} showName={ups.units.length > 1} />
               ))}
             </div>
           )}
@@ -42,7 +42,7 @@ export function Headline({ overview, stale }: Props) {
             problem={{
               ...problem,
               // The figures above already show the battery and the next stage.
-              ...(isPower && { detail: undefined }),
+              ...(isPowerFailure && { detail: undefined }),
               ...(next !== undefined && problem.due?.what === 'starting' && { doing: undefined }),
             }}
           />
@@ -56,8 +56,8 @@ export function Headline({ overview, stale }: Props) {
 export function BriefHeadline({ overview, stale }: Props) {
   const { headline, problems, powerFailure } = overview
   const tone = stale ? 'unknown' : headline.tone
-  const others = problems.filter(
-    (each) => each.id !== headline.problem && (each.tone === 'critical' || each.tone === 'warning'),
+  const otherProblemCount = problems.filter(
+    (problem) => problem.id !== headline.problem && (problem.tone === 'critical' || problem.tone === 'warning'),
   ).length
   return (
     <section class={`lead ${tone}`} aria-label={powerFailure ? 'Power failure' : 'Status'}>
@@ -65,7 +65,7 @@ export function BriefHeadline({ overview, stale }: Props) {
         <Icon name={tone} />
         <span class="summary">
           <InlineText text={stale ? `Last known: ${headline.sentence}` : headline.sentence} />{' '}
-          {others > 0 && <small>{count(others, 'other problem')}</small>}
+          {otherProblemCount > 0 && <small>{formatCount(otherProblemCount, 'other problem')}</small>}
         </span>
       </a>
       {powerFailure?.next && (
@@ -81,11 +81,11 @@ export function BriefHeadline({ overview, stale }: Props) {
  * Announces a new headline to screen readers. Changes to an elapsed time or a battery charge are ignored, because they
  * happen constantly.
  */
-export function Announcement({ tone, sentence }: Overview['headline']) {
-  const gist = sentence.replace(/\b(?:[\d.]+ ?(?:%|min|[dhms](?![a-z])) ?)+/g, '')
+export function HeadlineAnnouncer({ tone, sentence }: Overview['headline']) {
+  const stableText = sentence.replace(/\b(?:[\d.]+ ?(?:%|min|[dhms](?![a-z])) ?)+/g, '')
   return (
     <p class="unseen" aria-live="polite">
-      {useMemo(() => `Last change: ${sentence}`, [tone, gist])}
+      {useMemo(() => `Last change: ${sentence}`, [tone, stableText])}
     </p>
   )
 }

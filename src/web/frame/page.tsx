@@ -1,14 +1,14 @@
 import { useEffect, useErrorBoundary, useLayoutEffect, useRef, useState } from 'preact/hooks'
 import type { Overview } from '../../api/page.ts'
 import { ActionDialog } from '../actions/dialog.tsx'
-import { toRelativeUrl } from '../data/call.ts'
-import { ageOf, isStale, liveOverview } from '../data/live.ts'
+import { toRelativeUrl } from '../data/api-client.ts'
+import { formatServerAge, isStale, liveOverview } from '../data/live.ts'
+import { useObservable } from '../data/observable.ts'
 import { type Route, route } from '../data/route.ts'
 import { session } from '../data/session.ts'
-import { useObservable } from '../data/shared.ts'
 import { OverviewScreen } from '../overview/overview.tsx'
+import { joinWithDots } from '../parts/text.tsx'
 import { Note } from '../parts/tone.tsx'
-import { joinWithDots } from '../parts/words.tsx'
 import { AlertScreen } from '../screens/alert.tsx'
 import { AlertsScreen } from '../screens/alerts.tsx'
 import { AuditScreen } from '../screens/audit.tsx'
@@ -22,7 +22,7 @@ import { MoreScreen } from '../screens/more.tsx'
 import { PowerPlanScreen } from '../screens/power-plan.tsx'
 import { StorageScreen } from '../screens/storage.tsx'
 import { ConnectionBanner, UndeliveredBanner } from './banners.tsx'
-import { Announcement, BriefHeadline, Headline } from './headline.tsx'
+import { BriefHeadline, Headline, HeadlineAnnouncer } from './headline.tsx'
 import { TopBar } from './top-bar.tsx'
 
 /**
@@ -31,10 +31,10 @@ import { TopBar } from './top-bar.tsx'
  */
 export function Page() {
   const { overview } = useObservable(liveOverview)
-  const who = useObservable(session)
-  const where = useObservable(route)
+  const currentSession = useObservable(session)
+  const currentRoute = useObservable(route)
   const main = useRef<HTMLElement>(null)
-  const first = useRef(where)
+  const initialRoute = useRef(currentRoute)
   const [, tick] = useState({})
   const [painted, setPainted] = useState(false)
   const stale = isStale()
@@ -43,7 +43,7 @@ export function Page() {
     !document.hidden && (stale ? 'No connection' : overview?.headline.sentence),
     'Proxmox Watchdog',
   )
-  const needsLogin = who !== undefined && (!who.mayRead || where.screen === 'login')
+  const needsLogin = currentSession !== undefined && (!currentSession.mayRead || currentRoute.screen === 'login')
 
   // The headline is painted one frame before the rest of the page, which is slow to render on a phone.
   useEffect(() => setPainted(overview !== undefined), [overview !== undefined])
@@ -55,10 +55,10 @@ export function Page() {
     document.title = title
   }, [title])
   useLayoutEffect(() => {
-    if (where === first.current) return
+    if (currentRoute === initialRoute.current) return
     main.current?.focus({ preventScroll: true })
     scrollTo(0, 0)
-  }, [where])
+  }, [currentRoute])
 
   return (
     <div class={stale || overview?.watchdog.stale ? 'stale' : undefined}>
@@ -72,17 +72,19 @@ export function Page() {
       </header>
       <main ref={main} class="stack" tabIndex={-1}>
         {needsLogin ? (
-          <LoginScreen who={who} />
-        ) : overview === undefined || where.screen === 'login' ? (
+          <LoginScreen who={currentSession} />
+        ) : overview === undefined || currentRoute.screen === 'login' ? (
           <p class="dim">Connecting…</p>
         ) : (
           <>
-            {where.screen === '' ? (
+            {currentRoute.screen === '' ? (
               <Headline overview={overview} stale={stale} />
             ) : (
               <BriefHeadline overview={overview} stale={stale} />
             )}
-            {painted && <Screen key={`${where.screen}/${where.id}`} {...where} overview={overview} />}
+            {painted && (
+              <Screen key={`${currentRoute.screen}/${currentRoute.id}`} {...currentRoute} overview={overview} />
+            )}
           </>
         )}
       </main>
@@ -90,15 +92,16 @@ export function Page() {
         <footer class="dim">
           {joinWithDots(
             `proxmox-watchdog ${overview.watchdog.version}`,
-            `started ${ageOf(overview.watchdog.started)} ago`,
-            overview.watchdog.lastRound !== undefined && `last probed ${ageOf(overview.watchdog.lastRound)} ago`,
-            who?.user && `logged in as ${who.user.name} (${who.user.role})`,
+            `started ${formatServerAge(overview.watchdog.started)} ago`,
+            overview.watchdog.lastRound !== undefined &&
+              `last probed ${formatServerAge(overview.watchdog.lastRound)} ago`,
+            currentSession?.user && `logged in as ${currentSession.user.name} (${currentSession.user.role})`,
           )}{' '}
           · <a href={toRelativeUrl('/runbook')}>Runbook</a>
-          <Announcement {...overview.headline} />
+          <HeadlineAnnouncer {...overview.headline} />
         </footer>
       )}
-      {who?.mayRead && <ActionDialog who={who} />}
+      {currentSession?.mayRead && <ActionDialog who={currentSession} />}
     </div>
   )
 }

@@ -1,19 +1,19 @@
 import type { Overview, UpsUnitRow } from '../../api/page.ts'
-import { formatElapsed } from '../../api/words/ups-plan.ts'
+import { formatElapsed } from '../../api/text/ups-plan.ts'
 import { ActionButton } from '../actions/button.tsx'
 import { POSTPONE_ACTION } from '../actions/catalog.ts'
-import { msLeftUntil } from '../data/live.ts'
+import { getRemainingMs } from '../data/live.ts'
 import { BatteryFigures } from '../overview/ups.tsx'
 
 /** Counts down to the next stage of the power failure plan. */
 export function StageCountdown({ overview: { powerFailure, mode } }: { overview: Overview }) {
   const next = powerFailure?.next
   if (next === undefined) return null
-  const leftMs = msLeftUntil(next.due)
+  const remainingMs = getRemainingMs(next.due)
   return (
     <div class="countdown">
-      {leftMs !== undefined && <b role="timer">{formatElapsed(leftMs)}</b>}
-      {leftMs !== undefined && <ActionButton action={POSTPONE_ACTION} />}
+      {remainingMs !== undefined && <b role="timer">{formatElapsed(remainingMs)}</b>}
+      {remainingMs !== undefined && <ActionButton action={POSTPONE_ACTION} />}
       <p>
         {next.sentence} {mode.state === 'paused' && 'Recovery is paused, but that does not stop this shutdown.'}
       </p>
@@ -21,10 +21,10 @@ export function StageCountdown({ overview: { powerFailure, mode } }: { overview:
   )
 }
 
-export function Battery({ unit, isNamed }: { unit: UpsUnitRow; isNamed: boolean }) {
+export function Battery({ unit, showName }: { unit: UpsUnitRow; showName: boolean }) {
   return (
     <div class="tight">
-      {isNamed && <b>{unit.name}</b>}
+      {showName && <b>{unit.name}</b>}
       <BatteryFigures unit={unit} />
     </div>
   )

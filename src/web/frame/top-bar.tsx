@@ -4,7 +4,7 @@ import { isKiosk, linkTo, route } from '../data/route.ts'
 import { logOut, session } from '../data/session.ts'
 import { Icon, type IconName } from '../parts/icon.tsx'
 
-const MODES = {
+const MODE_BADGES = {
   armed: { label: 'Armed', tone: 'ok', icon: 'shield' },
   paused: { label: 'Paused', tone: 'warning', icon: 'pause' },
   'dry-run': { label: 'Dry-run', tone: 'warning', icon: 'eye' },
@@ -15,7 +15,7 @@ type ScreenLink = { screen: string; icon: IconName; label: string; isSecondary?:
 
 const PARENT_SCREENS: Readonly<Record<string, string>> = { hosts: '', guest: 'guests' }
 
-export function screensOf({ clusters, ups }: Overview): ScreenLink[] {
+export function listScreenLinks({ clusters, ups }: Overview): ScreenLink[] {
   const hasCluster = clusters.length > 0
   const screens: (ScreenLink | false)[] = [
     { screen: '', icon: 'hosts', label: 'Overview' },
@@ -27,12 +27,12 @@ export function screensOf({ clusters, ups }: Overview): ScreenLink[] {
     { screen: 'events', icon: 'list', label: 'Events', isSecondary: hasCluster },
     { screen: 'audit', icon: 'shield', label: 'Audit', isSecondary: true },
   ]
-  return screens.filter((each) => each !== false)
+  return screens.filter((link) => link !== false)
 }
 
 /** The navigation bar. It stays visible while scrolling, so the user can always see whether the watchdog is armed. */
 export function TopBar({ overview }: { overview?: Overview }) {
-  const mode = overview && MODES[overview.mode.state]
+  const mode = overview && MODE_BADGES[overview.mode.state]
   return (
     <div class="bar">
       <a class="brand name" href="#/">
@@ -41,8 +41,8 @@ export function TopBar({ overview }: { overview?: Overview }) {
       </a>
       {overview && !isKiosk && (
         <nav class="tabs" aria-label="Screens">
-          {screensOf(overview).map((each) => (
-            <Tab key={each.screen} {...each} />
+          {listScreenLinks(overview).map((link) => (
+            <Tab key={link.screen} {...link} />
           ))}
           <Tab screen="more" icon="more" label="More" />
         </nav>
@@ -53,7 +53,7 @@ export function TopBar({ overview }: { overview?: Overview }) {
           {mode.label}
         </span>
       )}
-      {!isKiosk && <Account />}
+      {!isKiosk && <LoginButton />}
     </div>
   )
 }
@@ -69,7 +69,7 @@ function Tab({ screen, icon, label, isSecondary }: ScreenLink) {
   )
 }
 
-function Account() {
+function LoginButton() {
   const [failed, setFailed] = useState(false)
   const { user, mayRead } = session.value ?? {}
   if (user === undefined)
@@ -79,12 +79,17 @@ function Account() {
       </a>
     ) : null
   if (user.via === 'proxy' || user.via === 'token') return null
-  const leave = async () => {
+  const handleLogout = async () => {
     await logOut()
     setFailed(session.value?.user !== undefined)
   }
   return (
-    <button type="button" class={failed ? 'danger' : undefined} title={`Logged in as ${user.name}`} onClick={leave}>
+    <button
+      type="button"
+      class={failed ? 'danger' : undefined}
+      title={`Logged in as ${user.name}`}
+      onClick={handleLogout}
+    >
       {failed ? 'Retry logout' : 'Log out'}
     </button>
   )

@@ -2,7 +2,7 @@ import type { Overview } from '../../api/page.ts'
 import { Card } from '../parts/card.tsx'
 
 /** Lists the steps of the setup that are still missing, each with its command. */
-export function Checklist({ unprotected }: Pick<Overview, 'unprotected'>) {
+export function SetupChecklist({ unprotected }: Pick<Overview, 'unprotected'>) {
   if (unprotected.length === 0) return null
   return (
     <Card title="Not protected yet" aside={<span class="dim">{unprotected.length} to do</span>}>

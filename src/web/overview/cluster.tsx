@@ -47,7 +47,7 @@ export function ClusterCard({ cluster }: { cluster: ClusterRow }) {
           ],
         ]}
       />
-      <Storages storages={visibleStorages} />
+      <StorageList storages={visibleStorages} />
       {storages.length > 0 && !isKiosk && (
         <a class="more" href={linkTo('storage')}>
           All storage and disks
@@ -57,7 +57,7 @@ export function ClusterCard({ cluster }: { cluster: ClusterRow }) {
   )
 }
 
-function Storages({ storages }: Pick<ClusterRow, 'storages'>) {
+function StorageList({ storages }: Pick<ClusterRow, 'storages'>) {
   return (
     <ul class="tight dim" aria-label="Storage">
       {storages.map((storage) => (
@@ -72,6 +72,6 @@ function Storages({ storages }: Pick<ClusterRow, 'storages'>) {
   )
 }
 
-function renderStatus(remark: StatusMessage | undefined) {
-  return remark && <span class={remark.tone === 'ok' ? undefined : `toned ${remark.tone}`}>{remark.sentence}</span>
+function renderStatus(status: StatusMessage | undefined) {
+  return status && <span class={status.tone === 'ok' ? undefined : `toned ${status.tone}`}>{status.sentence}</span>
 }

@@ -1,41 +1,41 @@
 import { useState } from 'preact/hooks'
 import type { HostRow } from '../../api/page.ts'
-import { formatWatts } from '../../api/words/power.ts'
-import { count } from '../../core/phrase.ts'
-import { roughAgeOf } from '../data/live.ts'
+import { formatWatts } from '../../api/text/power.ts'
+import { formatCount } from '../../core/format.ts'
+import { formatApproximateAge } from '../data/live.ts'
 import { isKiosk, linkTo } from '../data/route.ts'
 import { Card } from '../parts/card.tsx'
 import { matchesSearch, TextField } from '../parts/fields.tsx'
 import { DaysBar, formatAvailability } from '../parts/history-bar.tsx'
-import { LongList } from '../parts/long-list.tsx'
+import { InlineText, joinWithDots } from '../parts/text.tsx'
 import { Badge, Gauge } from '../parts/tone.tsx'
-import { InlineText, joinWithDots } from '../parts/words.tsx'
+import { VirtualList } from '../parts/virtual-list.tsx'
 
 const MIN_HOSTS_FOR_SEARCH_FIELD = 13
 
-export function Hosts({ hosts }: { hosts: readonly HostRow[] }) {
+export function HostsCard({ hosts }: { hosts: readonly HostRow[] }) {
   const [search, setSearch] = useState('')
-  const found =
+  const matchingHosts =
     search === ''
       ? hosts
       : hosts.filter(({ id, address, cluster, verdict }) => matchesSearch(search, id, address, cluster, verdict))
-  const up = hosts.filter(({ state }) => state === 'up').length
+  const upCount = hosts.filter(({ state }) => state === 'up').length
   return (
     <Card
       title="Hosts"
       aside={
         <span class="dim">
-          {up} of {hosts.length} up
+          {upCount} of {hosts.length} up
         </span>
       }
     >
       {!isKiosk && (hosts.length >= MIN_HOSTS_FOR_SEARCH_FIELD || search !== '') && (
         <TextField label="Find a host" value={search} set={setSearch} />
       )}
-      {found.length === 0 ? (
+      {matchingHosts.length === 0 ? (
         <p class="dim">{search === '' ? 'No hosts are configured.' : 'No matching hosts.'}</p>
       ) : (
-        <LongList items={found} row={(host) => <HostLine key={host.id} host={host} />} />
+        <VirtualList items={matchingHosts} row={(host) => <HostLine key={host.id} host={host} />} />
       )}
     </Card>
   )
@@ -53,7 +53,7 @@ function HostLine({ host }: { host: HostRow }) {
       </div>
       <p class="numbers dim">
         {joinWithDots(
-          node?.guests !== undefined && count(node.guests, 'guest'),
+          node?.guests !== undefined && formatCount(node.guests, 'guest'),
           formatWatts(host.watts),
           host.watchedOnly && 'no outlet',
         )}
@@ -83,7 +83,7 @@ export function HostState({ host }: { host: HostRow }) {
   return (
     <>
       <Badge tone={host.tone}>{host.state}</Badge>{' '}
-      {host.since !== undefined && <span class="dim">for {roughAgeOf(host.since)}</span>}{' '}
+      {host.since !== undefined && <span class="dim">for {formatApproximateAge(host.since)}</span>}{' '}
       {host.lockedOut && <Badge tone="critical">locked out</Badge>}
       {host.inMaintenance && <Badge tone="info">maintenance</Badge>}
       {host.paused && <Badge tone="warning">paused</Badge>}

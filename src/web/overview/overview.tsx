@@ -1,11 +1,11 @@
 import type { Overview } from '../../api/page.ts'
 import { isKiosk, linkTo } from '../data/route.ts'
 import { Card } from '../parts/card.tsx'
-import { StatusList } from '../parts/words.tsx'
+import { StatusList } from '../parts/text.tsx'
 import { EventList } from '../screens/events.tsx'
-import { Checklist } from './checklist.tsx'
+import { SetupChecklist } from './checklist.tsx'
 import { ClusterCard } from './cluster.tsx'
-import { Hosts } from './hosts.tsx'
+import { HostsCard } from './hosts.tsx'
 import { PowerStrips } from './power-strip.tsx'
 import { Problems } from './problems.tsx'
 import { RecoveryCard } from './recovery.tsx'
@@ -24,13 +24,13 @@ export function OverviewScreen({ overview }: { overview: Overview }) {
   const { hosts, devices, clusters, ups, events, mode, requests, updates, patching, pair } = overview
   const updatesCard = <UpdatesCard {...overview} />
   const updating = isUpdating(updates?.run)
-  const hostList = <Hosts hosts={hosts} />
+  const hostList = <HostsCard hosts={hosts} />
   const strips = <PowerStrips devices={devices} />
   const recovery = <RecoveryCard {...overview} />
   const clusterCards = clusters.map((cluster) => <ClusterCard key={cluster.id} cluster={cluster} />)
   // During a power failure, the headline shows the battery.
   const upsCard = ups && overview.headline.problem !== 'power' && (
-    <UpsCard {...ups} aside={moreLink('ups', 'Power plan')} />
+    <UpsCard {...ups} aside={renderMoreLink('ups', 'Power plan')} />
   )
   const instances = pair && (
     <Card
@@ -77,10 +77,10 @@ export function OverviewScreen({ overview }: { overview: Overview }) {
         <div class="stack">
           {strips}
           {recovery}
-          <Checklist {...overview} />
+          <SetupChecklist {...overview} />
           {patching && <PatchingCard {...patching} />}
-          <Card title="Recent events" aside={moreLink('events', 'All events')}>
-            <EventList events={events.slice(0, MAX_EVENTS).map(withoutEvidence)} />
+          <Card title="Recent events" aside={renderMoreLink('events', 'All events')}>
+            <EventList events={events.slice(0, MAX_EVENTS).map(stripProbeDetails)} />
           </Card>
         </div>
         <div class="stack first">
@@ -96,11 +96,11 @@ export function OverviewScreen({ overview }: { overview: Overview }) {
 }
 
 /** Removes the probe results that an event quotes in parentheses. The event log has the whole text. */
-function withoutEvidence(event: Overview['events'][number]) {
+function stripProbeDetails(event: Overview['events'][number]) {
   return { ...event, sentence: event.sentence.replace(/ \([^()]{40,}\)/g, '') }
 }
 
-function moreLink(screen: string, label: string) {
+function renderMoreLink(screen: string, label: string) {
   return (
     !isKiosk && (
       <a class="more" href={linkTo(screen)}>

@@ -1,11 +1,11 @@
 import { useState } from 'preact/hooks'
 import type { DeviceRow, OutletRow } from '../../api/page.ts'
-import { formatWatts, outletName } from '../../api/words/power.ts'
+import { formatOutletName, formatWatts } from '../../api/text/power.ts'
 import { ActionButton, proposeAction, showsActionButtons } from '../actions/button.tsx'
 import { switchAction } from '../actions/catalog.ts'
 import { Card } from '../parts/card.tsx'
+import { InlineText, joinWithDots } from '../parts/text.tsx'
 import { Note } from '../parts/tone.tsx'
-import { InlineText, joinWithDots } from '../parts/words.tsx'
 
 /**
  * The list is paged, because a site with a BMC in each host has as many devices as hosts. Devices with problems come
@@ -14,14 +14,14 @@ import { InlineText, joinWithDots } from '../parts/words.tsx'
 const INITIAL_DEVICE_COUNT = 12
 
 export function PowerStrips({ devices }: { devices: readonly DeviceRow[] }) {
-  const [shown, setShown] = useState(INITIAL_DEVICE_COUNT)
+  const [visibleCount, setVisibleCount] = useState(INITIAL_DEVICE_COUNT)
   return (
     <>
-      {devices.slice(0, shown).map((device) => (
+      {devices.slice(0, visibleCount).map((device) => (
         <PowerStrip key={device.id} device={device} />
       ))}
-      {devices.length > shown && (
-        <button type="button" onClick={() => setShown(shown * 2)}>
+      {devices.length > visibleCount && (
+        <button type="button" onClick={() => setVisibleCount(visibleCount * 2)}>
           Show more power devices ({devices.length} total)
         </button>
       )}
@@ -31,8 +31,8 @@ export function PowerStrips({ devices }: { devices: readonly DeviceRow[] }) {
 
 function PowerStrip({ device }: { device: DeviceRow }) {
   const { id, outlets, stale } = device
-  const metered = outlets.flatMap((outlet) => outlet.watts ?? [])
-  const total = metered.length > 0 && !stale && formatWatts(metered.reduce((sum, each) => sum + each))
+  const wattReadings = outlets.flatMap((outlet) => outlet.watts ?? [])
+  const total = wattReadings.length > 0 && !stale && formatWatts(wattReadings.reduce((sum, watts) => sum + watts))
   return (
     <Card
       title={`Power device ${id}`}
@@ -60,7 +60,7 @@ function PowerStrip({ device }: { device: DeviceRow }) {
           .filter(({ remarks }) => remarks !== '')
           .map(({ outlet, remarks }) => (
             <p key={outlet}>
-              <b>{outletName({ device: id, outlet })}</b>: {remarks}
+              <b>{formatOutletName({ device: id, outlet })}</b>: {remarks}
             </p>
           ))}
       </div>
@@ -70,18 +70,18 @@ function PowerStrip({ device }: { device: DeviceRow }) {
 
 function OutletTile({ outlet, stale }: { outlet: OutletRow; stale: boolean }) {
   const { state, host, label, target, overLimit } = outlet
-  const lamp = stale
+  const indicatorClass = stale
     ? 'unknown'
     : state === 'on'
       ? 'ok lit'
       : state === 'off' && host !== undefined
         ? 'critical'
         : 'unknown'
-  const face = (
+  const content = (
     <>
       <span class="row dim">
         <span class="unseen">Outlet </span>
-        {outlet.outlet} <span class={`lamp ${lamp}`} />
+        {outlet.outlet} <span class={`lamp ${indicatorClass}`} />
       </span>
       <svg class="socket" viewBox="0 0 48 48" aria-hidden="true">
         <rect x="1" y="1" width="46" height="46" rx="15" />
@@ -95,7 +95,7 @@ function OutletTile({ outlet, stale }: { outlet: OutletRow; stale: boolean }) {
       </span>
     </>
   )
-  if (!showsActionButtons()) return <div class="outlet">{face}</div>
+  if (!showsActionButtons()) return <div class="outlet">{content}</div>
   return (
     <button
       type="button"
@@ -103,7 +103,7 @@ function OutletTile({ outlet, stale }: { outlet: OutletRow; stale: boolean }) {
       aria-haspopup="dialog"
       onClick={() => proposeAction(switchAction(target, state === 'off' ? 'on' : 'cycle'))}
     >
-      {face}
+      {content}
     </button>
   )
 }

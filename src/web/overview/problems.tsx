@@ -1,43 +1,43 @@
 import { useState } from 'preact/hooks'
 import type { Overview, ProblemRow } from '../../api/page.ts'
-import { progressText } from '../../core/problems/words.ts'
+import { formatProgressText } from '../../core/problems/format.ts'
 import { ActionButton } from '../actions/button.tsx'
 import { DEFAULT_DURATION_MS } from '../actions/catalog.ts'
-import { toRelativeUrl } from '../data/call.ts'
-import { msLeftUntil, roughAgeOf } from '../data/live.ts'
+import { toRelativeUrl } from '../data/api-client.ts'
+import { formatApproximateAge, getRemainingMs } from '../data/live.ts'
 import { isKiosk, linkTo } from '../data/route.ts'
 import { Card } from '../parts/card.tsx'
+import { InlineText, joinWithDots } from '../parts/text.tsx'
 import { WithStatusIcon } from '../parts/tone.tsx'
-import { InlineText, joinWithDots } from '../parts/words.tsx'
 
 /** The number of problems shown initially. A longer list would push the hosts off the screen. */
-const INITIAL_PROBLEMS = 5
-const UNFOLDED_CONSEQUENCES = 3
+const INITIAL_PROBLEM_COUNT = 5
+const MAX_VISIBLE_CONSEQUENCES = 3
 
 /** Lists the problems and the planned work, except for the one that the headline shows. */
 export function Problems({ problems, headline }: Pick<Overview, 'problems' | 'headline'>) {
   const others = problems.filter(({ id }) => id !== headline.problem)
-  const isNews = ({ tone, planned }: ProblemRow) => !planned && tone === 'info'
+  const isInformational = ({ tone, planned }: ProblemRow) => !planned && tone === 'info'
   return (
     <>
       <ProblemList
         title={headline.problem === undefined ? 'Problems' : 'Other problems'}
-        problems={others.filter((each) => !each.planned && !isNews(each))}
+        problems={others.filter((problem) => !problem.planned && !isInformational(problem))}
       />
       <ProblemList title="In progress" problems={others.filter(({ planned }) => planned)} />
-      <ProblemList title="Good to know" problems={others.filter(isNews)} />
+      <ProblemList title="Good to know" problems={others.filter(isInformational)} />
     </>
   )
 }
 
 function ProblemList({ title, problems }: { title: string; problems: readonly ProblemRow[] }) {
-  const [shown, setShown] = useState(INITIAL_PROBLEMS)
+  const [visibleCount, setVisibleCount] = useState(INITIAL_PROBLEM_COUNT)
   if (problems.length === 0) return null
-  const hidden = problems.length - shown
+  const hiddenCount = problems.length - visibleCount
   return (
     <Card title={title}>
       <ul class="items">
-        {problems.slice(0, shown).map((problem) => (
+        {problems.slice(0, visibleCount).map((problem) => (
           <li key={problem.id}>
             <WithStatusIcon tone={problem.tone}>
               <div class="row heading">
@@ -50,18 +50,18 @@ function ProblemList({ title, problems }: { title: string; problems: readonly Pr
                     problem.title
                   )}
                 </h3>{' '}
-                <span class="dim">{describeAge(problem)}</span>
+                <span class="dim">{describeProblemAge(problem)}</span>
               </div>
               <ProblemBody problem={{ ...problem, link: undefined }} />
             </WithStatusIcon>
           </li>
         ))}
       </ul>
-      {hidden > 0 &&
+      {hiddenCount > 0 &&
         (isKiosk ? (
-          <p class="dim">and {hidden} more</p>
+          <p class="dim">and {hiddenCount} more</p>
         ) : (
-          <button type="button" onClick={() => setShown(shown * 4)}>
+          <button type="button" onClick={() => setVisibleCount(visibleCount * 4)}>
             Show more ({problems.length} total)
           </button>
         ))}
@@ -69,13 +69,13 @@ function ProblemList({ title, problems }: { title: string; problems: readonly Pr
   )
 }
 
-export function describeAge({ kind, since, silenced, acknowledgedBy }: ProblemRow): string {
+export function describeProblemAge({ kind, since, silenced, acknowledgedBy }: ProblemRow): string {
   return joinWithDots(
     // The title of a power failure or an update names the current stage, so the text must make clear that the age
     // refers to the whole problem.
     kind === 'power' || kind === 'update'
-      ? `${kind === 'power' ? 'power failed' : 'started'} ${roughAgeOf(since)} ago`
-      : `for ${roughAgeOf(since)}`,
+      ? `${kind === 'power' ? 'power failed' : 'started'} ${formatApproximateAge(since)} ago`
+      : `for ${formatApproximateAge(since)}`,
     silenced && 'silenced',
     acknowledgedBy && `acknowledged by ${acknowledgedBy}`,
   )
@@ -84,10 +84,11 @@ export function describeAge({ kind, since, silenced, acknowledgedBy }: ProblemRo
 /** Shows what is being done about a problem, what it causes, and what the user can do. */
 export function ProblemBody({ problem }: { problem: ProblemRow }) {
   const { doing, due, action, detail, consequences } = problem
-  const folded = consequences.length > UNFOLDED_CONSEQUENCES ? consequences.slice(UNFOLDED_CONSEQUENCES - 1) : []
+  const collapsed =
+    consequences.length > MAX_VISIBLE_CONSEQUENCES ? consequences.slice(MAX_VISIBLE_CONSEQUENCES - 1) : []
   return (
     <div class="problem">
-      {doing && <p class="doing">{progressText(doing, due?.what, msLeftUntil(due?.at))}</p>}
+      {doing && <p class="doing">{formatProgressText(doing, due?.what, getRemainingMs(due?.at))}</p>}
       {action && (
         <p>
           <b>Needs you:</b> <InlineText text={action} />
@@ -98,11 +99,11 @@ export function ProblemBody({ problem }: { problem: ProblemRow }) {
           <InlineText text={detail} />
         </p>
       )}
-      <Consequences of={consequences.slice(0, consequences.length - folded.length)} />
-      {folded.length > 0 && (
+      <Consequences of={consequences.slice(0, consequences.length - collapsed.length)} />
+      {collapsed.length > 0 && (
         <details>
-          <summary>{folded.length} more consequences</summary>
-          <Consequences of={folded} />
+          <summary>{collapsed.length} more consequences</summary>
+          <Consequences of={collapsed} />
         </details>
       )}
       {!isKiosk && <ProblemActions {...problem} />}

@@ -1,21 +1,21 @@
 import type { Overview } from '../../api/page.ts'
-import { someNames } from '../../core/problems/words.ts'
+import { formatNameList } from '../../core/problems/format.ts'
 import { ActionButton } from '../actions/button.tsx'
 import { pauseAction } from '../actions/catalog.ts'
-import { roughAgeOf } from '../data/live.ts'
+import { formatApproximateAge } from '../data/live.ts'
 import { Card, DefinitionList } from '../parts/card.tsx'
-import { LongList } from '../parts/long-list.tsx'
-import { InlineText, joinWithDots } from '../parts/words.tsx'
+import { InlineText, joinWithDots } from '../parts/text.tsx'
+import { VirtualList } from '../parts/virtual-list.tsx'
 
-const MAX_PROOFS = 12
+const MAX_VISIBLE_PROOFS = 12
 
 /** Shows whether automatic recovery is armed, and when it was last proved to work for each host. */
 export function RecoveryCard({ mode, requests, hosts }: Pick<Overview, 'mode' | 'requests' | 'hosts'>) {
-  const switched = hosts.filter(({ watchedOnly }) => !watchedOnly)
-  const proofs = switched
+  const switchableHosts = hosts.filter(({ watchedOnly }) => !watchedOnly)
+  const proofs = switchableHosts
     .flatMap(({ id, proved }) => (proved === undefined ? [] : [{ id, proved }]))
-    .sort((one, other) => one.proved - other.proved)
-    .map(({ id, proved }) => `${id} ${roughAgeOf(proved)} ago`)
+    .sort((a, b) => a.proved - b.proved)
+    .map(({ id, proved }) => `${id} ${formatApproximateAge(proved)} ago`)
   return (
     <Card
       title="Recovery"
@@ -29,14 +29,14 @@ export function RecoveryCard({ mode, requests, hosts }: Pick<Overview, 'mode' | 
           [
             'Last verified',
             joinWithDots(
-              ...proofs.slice(0, MAX_PROOFS),
-              proofs.length > MAX_PROOFS && `${proofs.length - MAX_PROOFS} more`,
+              ...proofs.slice(0, MAX_VISIBLE_PROOFS),
+              proofs.length > MAX_VISIBLE_PROOFS && `${proofs.length - MAX_VISIBLE_PROOFS} more`,
             ),
           ],
           [
             'Never verified',
-            someNames(
-              switched
+            formatNameList(
+              switchableHosts
                 .filter(({ proved }) => proved === undefined)
                 .map(({ id }) => id)
                 .sort(),
@@ -45,7 +45,7 @@ export function RecoveryCard({ mode, requests, hosts }: Pick<Overview, 'mode' | 
         ]}
       />
       {requests.length > 0 && (
-        <LongList
+        <VirtualList
           items={requests}
           row={({ id, sentence, end }) => (
             <li key={id} class="item with-buttons sentences">

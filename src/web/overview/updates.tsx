@@ -1,12 +1,12 @@
 import type { Overview } from '../../api/page.ts'
-import { RUN_TONES } from '../../api/words/updates.ts'
-import { count, list } from '../../core/phrase.ts'
+import { RUN_STATE_TONES } from '../../api/text/updates.ts'
+import { formatCount, formatList } from '../../core/format.ts'
 import { ActionButton } from '../actions/button.tsx'
-import { ageOf } from '../data/live.ts'
+import { formatServerAge } from '../data/live.ts'
 import { Card, DefinitionList } from '../parts/card.tsx'
-import { LongList } from '../parts/long-list.tsx'
+import { InlineText, joinWithDots, SentenceList } from '../parts/text.tsx'
 import { Badge, Meter } from '../parts/tone.tsx'
-import { InlineText, joinWithDots, SentenceList } from '../parts/words.tsx'
+import { VirtualList } from '../parts/virtual-list.tsx'
 
 export function isUpdating(run: NonNullable<Overview['updates']>['run']): boolean {
   return run !== undefined && run.state !== 'finished' && run.state !== 'aborted'
@@ -16,28 +16,30 @@ export function UpdatesCard({ updates, pendingUpdates }: Pick<Overview, 'updates
   if (updates === null && pendingUpdates.length === 0) return null
   // The result of a finished recovery test is shown in the recovery card instead.
   const run = updates?.run?.isTest && !isUpdating(updates.run) ? undefined : updates?.run
-  const live = isUpdating(run)
-  const held = run?.state === 'paused' || run?.state === 'stopped'
+  const isActive = isUpdating(run)
+  const isPaused = run?.state === 'paused' || run?.state === 'stopped'
   return (
     <Card title={run?.isTest ? 'Recovery test' : 'Host updates'}>
       {run && (
         <div class="tight">
           <p class="row">
-            <Badge tone={RUN_TONES[run.state]}>{run.state}</Badge>{' '}
-            <span class="dim">{joinWithDots(`${live ? 'started ' : ''}${ageOf(run.since)} ago`, run.progress)}</span>
+            <Badge tone={RUN_STATE_TONES[run.state]}>{run.state}</Badge>{' '}
+            <span class="dim">
+              {joinWithDots(`${isActive ? 'started ' : ''}${formatServerAge(run.since)} ago`, run.progress)}
+            </span>
           </p>
-          {live && <Meter tone={RUN_TONES[run.state]} ratio={run.doneRatio} />}
+          {isActive && <Meter tone={RUN_STATE_TONES[run.state]} ratio={run.doneRatio} />}
           <SentenceList of={run.sentences} />
         </div>
       )}
-      {run && live ? (
-        <LongList
+      {run && isActive ? (
+        <VirtualList
           items={run.hosts}
           row={({ name, text, tone, since, details }) => (
             <li key={name} class="item">
               <p class="row">
                 <b>{name}</b> <Badge tone={tone}>{text}</Badge>{' '}
-                <span class="dim">{joinWithDots(since !== undefined && `for ${ageOf(since)}`, details)}</span>
+                <span class="dim">{joinWithDots(since !== undefined && `for ${formatServerAge(since)}`, details)}</span>
               </p>
             </li>
           )}
@@ -54,8 +56,8 @@ export function UpdatesCard({ updates, pendingUpdates }: Pick<Overview, 'updates
       )}
       {updates && (
         <div class="row">
-          <ActionButton action={{ order: !live ? 'plan-update' : held ? 'resume-update' : 'pause-update' }} />
-          <ActionButton action={{ order: live ? 'abort-update' : 'run-update' }} />
+          <ActionButton action={{ order: !isActive ? 'plan-update' : isPaused ? 'resume-update' : 'pause-update' }} />
+          <ActionButton action={{ order: isActive ? 'abort-update' : 'run-update' }} />
         </div>
       )}
     </Card>
@@ -64,12 +66,15 @@ export function UpdatesCard({ updates, pendingUpdates }: Pick<Overview, 'updates
 
 function PendingUpdates({ nodes }: { nodes: Overview['pendingUpdates'] }) {
   if (nodes.length === 0) return <p class="sentences">Pending updates are unknown. Click Plan to list them.</p>
-  const byWork = Map.groupBy(nodes, ({ packages, needsReboot }) =>
-    joinWithDots(!!packages && `${count(packages, 'update')} pending`, needsReboot && 'reboot needed'),
+  const nodesBySummary = Map.groupBy(nodes, ({ packages, needsReboot }) =>
+    joinWithDots(!!packages && `${formatCount(packages, 'update')} pending`, needsReboot && 'reboot needed'),
   )
   return (
     <DefinitionList
-      rows={[...byWork].map(([work, those]) => [list(those.map(({ node }) => node)), work || 'up to date'])}
+      rows={[...nodesBySummary].map(([summary, group]) => [
+        formatList(group.map(({ node }) => node)),
+        summary || 'up to date',
+      ])}
     />
   )
 }
@@ -79,7 +84,7 @@ export function PatchingCard({ state, started, sentences }: NonNullable<Overview
     <Card title="Guest patching">
       <p class="row">
         <Badge tone={state === 'failed' ? 'critical' : 'ok'}>{state}</Badge>{' '}
-        <span class="dim">started {ageOf(started)} ago</span>
+        <span class="dim">started {formatServerAge(started)} ago</span>
       </p>
       <SentenceList of={sentences} />
     </Card>

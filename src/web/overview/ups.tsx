@@ -1,11 +1,11 @@
 import type { ComponentChildren } from 'preact'
 import type { Overview, UpsUnitRow } from '../../api/page.ts'
-import { durationText } from '../../api/words/format.ts'
-import { formatUpsCharge, formatUpsFlags, formatUpsLoad } from '../../api/words/ups.ts'
-import { roughAgeOf } from '../data/live.ts'
+import { formatDurationText } from '../../api/text/format.ts'
+import { formatUpsCharge, formatUpsFlags, formatUpsLoad } from '../../api/text/ups.ts'
+import { formatApproximateAge } from '../data/live.ts'
 import { Card } from '../parts/card.tsx'
+import { joinWithDots, SentenceList } from '../parts/text.tsx'
 import { Badge, Meter, Note } from '../parts/tone.tsx'
-import { joinWithDots, SentenceList } from '../parts/words.tsx'
 
 export function UpsCard({
   units,
@@ -32,7 +32,9 @@ function UpsUnitStatus({ unit }: { unit: UpsUnitRow }) {
     <div class="tight">
       <p class="row">
         <b>{name}</b> <Badge tone={tone}>{supply === 'unknown' ? supply : `on ${supply}`}</Badge>{' '}
-        <span class="dim">{joinWithDots(since !== undefined && `for ${roughAgeOf(since)}`, formatUpsFlags(unit))}</span>
+        <span class="dim">
+          {joinWithDots(since !== undefined && `for ${formatApproximateAge(since)}`, formatUpsFlags(unit))}
+        </span>
       </p>
       {!unit.heard && <Note tone="warning">{unit.why ?? 'The UPS is not responding.'}</Note>}
       <BatteryFigures unit={unit} />
@@ -47,7 +49,9 @@ export function BatteryFigures({ unit }: { unit: UpsUnitRow }) {
     ['Battery', formatUpsCharge(unit)],
     [
       'Runtime',
-      runtimeMs === undefined ? '' : durationText(runtimeMs < 60_000 ? runtimeMs : runtimeMs - (runtimeMs % 60_000)),
+      runtimeMs === undefined
+        ? ''
+        : formatDurationText(runtimeMs < 60_000 ? runtimeMs : runtimeMs - (runtimeMs % 60_000)),
     ],
     ['Load', formatUpsLoad(unit)],
   ]

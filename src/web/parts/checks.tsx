@@ -1,42 +1,46 @@
 import type { CheckResult } from '../../api/checks.ts'
-import { formatByteSize, formatTimeUntil } from '../../api/words/format.ts'
-import { roughAgeOf, serverNow } from '../data/live.ts'
+import { formatByteSize, formatTimeUntil } from '../../api/text/format.ts'
+import { formatApproximateAge, serverNow } from '../data/live.ts'
 import { Card } from './card.tsx'
-import { useFetch } from './fetched.tsx'
-import { LongList } from './long-list.tsx'
+import { useFetch } from './fetch.tsx'
+import { InlineText } from './text.tsx'
 import { Badge, compareTones, Gauge, Note, SEVERITY_TONE, type Tone, WithStatusIcon } from './tone.tsx'
-import { InlineText } from './words.tsx'
+import { VirtualList } from './virtual-list.tsx'
 
 type CheckRow = CheckResult['rows'][number]
 
 const STATE_LABELS = { ok: 'ok', failing: 'failing', unknown: 'unknown', 'not-applicable': 'not in use' } as const
 const MAX_NOTES = 5
 /** This check is shown first among those with the same tone, because users usually look for the free space first. */
-const LEADING_CHECK = 'storage-full'
+const FIRST_LISTED_CHECK = 'storage-full'
 
 export const useChecks = () => useFetch<{ checks: CheckResult[] }>('/api/v1/checks', { everyMs: 10_000 })
 
 /** Shows a card for each check that has something to report, and a single line for each of the other checks. */
 export function CheckCards({ checks }: { checks: readonly CheckResult[] }) {
-  const applying = checks.filter(({ state }) => state !== 'not-applicable')
-  const hasManySources = new Set(applying.map(({ source }) => source)).size > 1
-  const titled = applying
+  const applicableChecks = checks.filter(({ state }) => state !== 'not-applicable')
+  const hasManySources = new Set(applicableChecks.map(({ source }) => source)).size > 1
+  const sortedChecks = applicableChecks
     .map((check) => ({ ...check, title: hasManySources ? `${check.title}: ${check.source}` : check.title }))
     .sort(
-      (one, other) =>
-        compareTones(toneOfCheck(one), toneOfCheck(other)) ||
-        Number(other.name === LEADING_CHECK) - Number(one.name === LEADING_CHECK),
+      (a, b) =>
+        compareTones(getCheckTone(a), getCheckTone(b)) ||
+        Number(b.name === FIRST_LISTED_CHECK) - Number(a.name === FIRST_LISTED_CHECK),
     )
-  const quiet = titled.filter(({ rows, findings, unwatched }) => rows.length + findings.length + unwatched.length === 0)
+  const emptyChecks = sortedChecks.filter(
+    ({ rows, findings, unwatched }) => rows.length + findings.length + unwatched.length === 0,
+  )
   return (
     <>
-      {titled.map((check) => !quiet.includes(check) && <CheckCard key={check.source + check.name} check={check} />)}
-      {quiet.length > 0 && (
+      {sortedChecks.map(
+        (check) => !emptyChecks.includes(check) && <CheckCard key={check.source + check.name} check={check} />,
+      )}
+      {emptyChecks.length > 0 && (
         <Card title="Also checked">
           <ul class="tight sentences">
-            {quiet.map((check) => (
+            {emptyChecks.map((check) => (
               <li key={check.source + check.name} class="row spread">
-                {check.title} <Badge tone={toneOfCheck(check)}>{STATE_LABELS[check.state]}</Badge>
+                {check.title} <Badge tone={getCheckTone(check)}>{STATE_LABELS[check.state]}</Badge>
               </li>
             ))}
           </ul>
@@ -46,14 +50,14 @@ export function CheckCards({ checks }: { checks: readonly CheckResult[] }) {
   )
 }
 
-const toneOfFinding = ({ severity, suppressedBy }: CheckResult['findings'][number]): Tone =>
+const getFindingTone = ({ severity, suppressedBy }: CheckResult['findings'][number]): Tone =>
   suppressedBy === undefined ? SEVERITY_TONE[severity] : 'info'
 
-function toneOfCheck({ state, findings }: CheckResult): Tone {
-  return findings.map(toneOfFinding).sort(compareTones)[0] ?? (state === 'ok' ? 'ok' : 'unknown')
+function getCheckTone({ state, findings }: CheckResult): Tone {
+  return findings.map(getFindingTone).sort(compareTones)[0] ?? (state === 'ok' ? 'ok' : 'unknown')
 }
 
-function toneOfRow({ state, severity = 'warning' }: CheckRow): Tone {
+function getRowTone({ state, severity = 'warning' }: CheckRow): Tone {
   return state === 'failing' ? SEVERITY_TONE[severity] : state === 'ok' ? 'ok' : 'unknown'
 }
 
@@ -62,7 +66,7 @@ function CheckCard({ check }: { check: CheckResult }) {
   const labels = [...new Set(rows.flatMap(({ values }) => values.map(({ label }) => label)))]
   const notes = [
     ...findings.map((finding) => ({
-      tone: toneOfFinding(finding),
+      tone: getFindingTone(finding),
       text: `${finding.sentence} ${finding.suppressedBy ?? finding.firstStep}`,
     })),
     ...unwatched.map(({ node, what, why }) => ({
@@ -71,7 +75,7 @@ function CheckCard({ check }: { check: CheckResult }) {
     })),
   ]
   return (
-    <Card title={title} aside={<Badge tone={toneOfCheck(check)}>{STATE_LABELS[state]}</Badge>}>
+    <Card title={title} aside={<Badge tone={getCheckTone(check)}>{STATE_LABELS[state]}</Badge>}>
       {notes.slice(0, MAX_NOTES).map(({ tone, text }) => (
         <Note key={text} tone={tone}>
           <InlineText text={text} />
@@ -79,8 +83,8 @@ function CheckCard({ check }: { check: CheckResult }) {
       ))}
       {notes.length > MAX_NOTES && <p class="dim">and {notes.length - MAX_NOTES} more</p>}
       {rows.length > 0 && (
-        <LongList
-          items={rows.toSorted((one, other) => compareTones(toneOfRow(one), toneOfRow(other)))}
+        <VirtualList
+          items={rows.toSorted((a, b) => compareTones(getRowTone(a), getRowTone(b)))}
           row={(row) => <CheckLine key={row.subject} row={row} labels={labels} />}
         />
       )}
@@ -93,7 +97,7 @@ function CheckCard({ check }: { check: CheckResult }) {
  * up.
  */
 function CheckLine({ row, labels }: { row: CheckRow; labels: readonly string[] }) {
-  const tone = toneOfRow(row)
+  const tone = getRowTone(row)
   return (
     <li class="item checked">
       <WithStatusIcon tone={tone}>
@@ -101,7 +105,7 @@ function CheckLine({ row, labels }: { row: CheckRow; labels: readonly string[] }
       </WithStatusIcon>
       <div class="values">
         {labels.map((label) => {
-          const value = row.values.find((each) => each.label === label)
+          const value = row.values.find((cell) => cell.label === label)
           if (value === undefined) return <span key={label} class="wide" />
           if (value.ratio !== undefined) return <Gauge key={label} label={label} ratio={value.ratio} />
           return (
@@ -117,6 +121,6 @@ function CheckLine({ row, labels }: { row: CheckRow; labels: readonly string[] }
 
 function formatValue({ text, bytes, timeMs }: CheckRow['values'][number]): string | undefined {
   if (timeMs !== undefined)
-    return timeMs > serverNow() ? formatTimeUntil(timeMs - serverNow()) : `${roughAgeOf(timeMs)} ago`
+    return timeMs > serverNow() ? formatTimeUntil(timeMs - serverNow()) : `${formatApproximateAge(timeMs)} ago`
   return bytes === undefined ? text : formatByteSize(bytes)
 }

@@ -1,7 +1,7 @@
 import type { ComponentChildren, InputHTMLAttributes } from 'preact'
 import { useId } from 'preact/hooks'
 
-type Field<Value> = { label: ComponentChildren; value: Value; set: (value: Value) => void }
+type FieldProps<Value> = { label: ComponentChildren; value: Value; set: (value: Value) => void }
 type InputAttributes = Pick<InputHTMLAttributes, 'name' | 'autocomplete' | 'required' | 'maxLength' | 'placeholder'>
 
 /** A text input. It turns off spell checking and capitalization, because users mostly type names into it. */
@@ -11,7 +11,7 @@ export function TextField({
   set,
   secret,
   ...extras
-}: Field<string> & InputAttributes & { secret?: boolean }) {
+}: FieldProps<string> & InputAttributes & { secret?: boolean }) {
   const kind = secret ? ({ type: 'password' } as const) : ({ type: 'text' } as const)
   return (
     <label>
@@ -29,14 +29,14 @@ export function TextField({
   )
 }
 
-export type Options<Value> = readonly (readonly [value: Value, label: string])[]
+export type SelectOptions<Value> = readonly (readonly [value: Value, label: string])[]
 
 export function SelectField<Value extends string | number>({
   label,
   value,
   set,
   options,
-}: Field<Value> & { options: Options<Value> }) {
+}: FieldProps<Value> & { options: SelectOptions<Value> }) {
   const id = useId()
   return (
     <div class="field">
@@ -46,9 +46,9 @@ export function SelectField<Value extends string | number>({
         value={String(value)}
         onChange={(event) => set(options[event.currentTarget.selectedIndex]?.[0] ?? value)}
       >
-        {options.map(([each, words]) => (
-          <option key={each} value={String(each)}>
-            {words}
+        {options.map(([optionValue, optionLabel]) => (
+          <option key={optionValue} value={String(optionValue)}>
+            {optionLabel}
           </option>
         ))}
       </select>
@@ -56,7 +56,7 @@ export function SelectField<Value extends string | number>({
   )
 }
 
-export function Checkbox({ label, value, set }: Field<boolean>) {
+export function Checkbox({ label, value, set }: FieldProps<boolean>) {
   return (
     <label class="check">
       <input type="checkbox" checked={value} onChange={(event) => set(event.currentTarget.checked)} />
@@ -68,9 +68,9 @@ export function Checkbox({ label, value, set }: Field<boolean>) {
 /** Reports whether every word of a search occurs in at least one of the texts. */
 export function matchesSearch(search: string, ...texts: readonly (string | undefined)[]): boolean {
   if (search === '') return true
-  const all = texts.join(' ').toLowerCase()
+  const haystack = texts.join(' ').toLowerCase()
   return search
     .toLowerCase()
     .split(/\s+/)
-    .every((word) => all.includes(word))
+    .every((word) => haystack.includes(word))
 }

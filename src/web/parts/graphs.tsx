@@ -1,21 +1,21 @@
 import { useEffect, useId, useMemo, useRef, useState } from 'preact/hooks'
 import type { History } from '../../api/cluster.ts'
 import { GRAPH_RANGES, type GraphRange, type HostHistory, PAGE_PATHS } from '../../api/page.ts'
-import { clockTime, localTime } from '../../api/words/format.ts'
-import { encodedPath } from '../data/call.ts'
+import { formatClockTime, formatLocalTime } from '../../api/text/format.ts'
+import { encodedPath } from '../data/api-client.ts'
 import { serverNow } from '../data/live.ts'
 import { Card } from './card.tsx'
-import { FetchedContent, useFetch } from './fetched.tsx'
+import { FetchedContent, useFetch } from './fetch.tsx'
 import type { Plot, Series } from './plot.ts'
 
 /** The node or guest whose Proxmox graphs are shown. `target` is an ID such as `node/pve1` or `qemu/100`. */
-type ProxmoxSubject = { readonly cluster: string; readonly target: string }
+type ProxmoxGraphTarget = { readonly cluster: string; readonly target: string }
 
 /** Shows the watchdog's measurements of `host`, and what Proxmox has recorded about `subject`. */
-export function Graphs({ host, subject }: { host?: string; subject?: ProxmoxSubject }) {
+export function Graphs({ host, subject }: { host?: string; subject?: ProxmoxGraphTarget }) {
   const [range, setRange] = useState<GraphRange>('hour')
   return (
-    <Card title="Graphs" aside={<RangeChoice range={range} set={setRange} />}>
+    <Card title="Graphs" aside={<RangeSelector range={range} set={setRange} />}>
       <div class="graphs">
         {subject && (
           <>
@@ -29,14 +29,14 @@ export function Graphs({ host, subject }: { host?: string; subject?: ProxmoxSubj
   )
 }
 
-function RangeChoice({ range, set }: { range: GraphRange; set: (range: GraphRange) => void }) {
+function RangeSelector({ range, set }: { range: GraphRange; set: (range: GraphRange) => void }) {
   const name = useId()
   return (
     <div class="segments" role="radiogroup" aria-label="Time range">
-      {(Object.keys(GRAPH_RANGES) as GraphRange[]).map((each) => (
-        <label key={each}>
-          <input type="radio" name={name} checked={each === range} onChange={() => set(each)} />
-          {each}
+      {(Object.keys(GRAPH_RANGES) as GraphRange[]).map((option) => (
+        <label key={option}>
+          <input type="radio" name={name} checked={option === range} onChange={() => set(option)} />
+          {option}
         </label>
       ))}
     </div>
@@ -45,9 +45,9 @@ function RangeChoice({ range, set }: { range: GraphRange; set: (range: GraphRang
 
 function HostGraphs({ host, range }: { host: string; range: GraphRange }) {
   const path = `${PAGE_PATHS.history.replace(':host', encodeURIComponent(host))}?range=${range}`
-  const measured = useFetch<HostHistory>(path, { everyMs: range === 'hour' ? 5_000 : 60_000 })
+  const history = useFetch<HostHistory>(path, { everyMs: range === 'hour' ? 5_000 : 60_000 })
   return (
-    <FetchedContent from={measured}>
+    <FetchedContent from={history}>
       {({ timesS, answerMs, watts }) => (
         <>
           <Graph title="Response time" unit="ms" range={range} timesS={timesS} values={answerMs} />
@@ -66,7 +66,7 @@ function ProxmoxGraph({
   cluster,
   target,
   range,
-}: ProxmoxSubject & { title: string; metric: History['metric']; range: GraphRange }) {
+}: ProxmoxGraphTarget & { title: string; metric: History['metric']; range: GraphRange }) {
   const path = encodedPath`/api/v1/history?cluster=${cluster}&target=${target}&metric=${metric}`
   const { value, problem } = useFetch<History>(path, {
     everyMs: 60_000,
@@ -80,63 +80,63 @@ function ProxmoxGraph({
       values: points.map((point) => (point.value === null ? null : point.value * 100)),
     }
   }, [value])
-  const remark = problem ?? (value === undefined ? 'Loading…' : value.missing[0])
-  return <Graph title={title} unit="%" range={range} {...series} remark={remark} />
+  const message = problem ?? (value === undefined ? 'Loading…' : value.missing[0])
+  return <Graph title={title} unit="%" range={range} {...series} annotation={message} />
 }
 
-type GraphProps = Series & { title: string; unit: string; range: GraphRange; remark?: string }
+type GraphProps = Series & { title: string; unit: string; range: GraphRange; annotation?: string }
 
-function Graph({ title, unit, range, timesS, values, remark }: GraphProps) {
-  const [pointedAt, setPointedAt] = useState<number>()
-  const known = values.filter((value) => value !== null)
-  const words = (value: number | null | undefined) =>
+function Graph({ title, unit, range, timesS, values, annotation }: GraphProps) {
+  const [hoveredIndex, setHoveredIndex] = useState<number>()
+  const samples = values.filter((value) => value !== null)
+  const formatValue = (value: number | null | undefined) =>
     typeof value === 'number' ? `${Number(value.toPrecision(3))} ${unit}` : 'no data'
-  const index = pointedAt ?? values.findLastIndex((value) => value !== null)
+  const index = hoveredIndex ?? values.findLastIndex((value) => value !== null)
   const timeS = timesS[index]
-  const formatTime = range === 'hour' ? clockTime : localTime
+  const formatTime = range === 'hour' ? formatClockTime : formatLocalTime
   return (
     <figure>
       <figcaption class="row spread sentences">
         {title}{' '}
         {timeS !== undefined && (
           <span class="dim">
-            <b>{words(values[index])}</b> at {formatTime(new Date(timeS * 1000).toISOString()).slice(0, -3)}
+            <b>{formatValue(values[index])}</b> at {formatTime(new Date(timeS * 1000).toISOString()).slice(0, -3)}
           </span>
         )}
       </figcaption>
-      {known.length > 1 && (
+      {samples.length > 1 && (
         <Canvas
           timesS={timesS}
           values={values}
           spanS={GRAPH_RANGES[range] / 1000}
-          onPoint={setPointedAt}
-          label={`${title}: between ${words(Math.min(...known))} and ${words(Math.max(...known))}`}
+          onHover={setHoveredIndex}
+          label={`${title}: between ${formatValue(Math.min(...samples))} and ${formatValue(Math.max(...samples))}`}
         />
       )}
-      <p class="dim">{remark ?? (known.length <= 1 && 'Not enough data yet.')}</p>
+      <p class="dim">{annotation ?? (samples.length <= 1 && 'Not enough data yet.')}</p>
     </figure>
   )
 }
 
-type CanvasProps = Series & { spanS: number; label: string; onPoint: (index?: number) => void }
+type CanvasProps = Series & { spanS: number; label: string; onHover: (index?: number) => void }
 
-function Canvas({ timesS, values, spanS, label, onPoint }: CanvasProps) {
-  const box = useRef<HTMLDivElement>(null)
+function Canvas({ timesS, values, spanS, label, onHover }: CanvasProps) {
+  const container = useRef<HTMLDivElement>(null)
   const [plot, setPlot] = useState<Plot | 'failed'>()
   useEffect(() => {
-    const made = import('./plot.ts').then(({ createPlot }) =>
-      box.current ? createPlot(box.current, onPoint) : undefined,
+    const plotPromise = import('./plot.ts').then(({ createPlot }) =>
+      container.current ? createPlot(container.current, onHover) : undefined,
     )
-    made.then(setPlot, () => setPlot('failed'))
+    plotPromise.then(setPlot, () => setPlot('failed'))
     return () =>
-      void made.then(
-        (each) => each?.destroy(),
+      void plotPromise.then(
+        (createdPlot) => createdPlot?.destroy(),
         () => {},
       )
-  }, [onPoint])
+  }, [onHover])
   useEffect(() => {
     if (plot !== 'failed') plot?.show({ timesS, values }, serverNow() / 1000, spanS)
   }, [plot, timesS, values, spanS])
   if (plot === 'failed') return <p class="dim">{label}. The graph could not be loaded; reload the page.</p>
-  return <div ref={box} class="plot" role="img" aria-label={label} />
+  return <div ref={container} class="plot" role="img" aria-label={label} />
 }

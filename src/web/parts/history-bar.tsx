@@ -1,6 +1,6 @@
 import { useMemo } from 'preact/hooks'
 import { DAY_SYMBOLS, HISTORY_BAR_ROUNDS, type HostRow, ROUND_SYMBOLS } from '../../api/page.ts'
-import { count, durationText } from '../../core/phrase.ts'
+import { formatCount, formatDurationText } from '../../core/format.ts'
 import type { Tone } from './tone.tsx'
 
 /** Worse results are drawn as taller marks, so that a bar can be read without relying on colour. */
@@ -21,31 +21,45 @@ const DAY_TONES: Readonly<Record<string, Tone>> = {
 /** Draws one mark for each probe round, with the newest on the right. */
 export function RoundsBar({ answers }: Pick<HostRow, 'answers'>) {
   const replies = [...answers].filter((round) => round === ROUND_SYMBOLS.all || round === ROUND_SYMBOLS.some).length
-  const label = `Responded to ${replies} of the last ${count(answers.length, 'check')}`
-  return <Marks symbols={answers.padStart(HISTORY_BAR_ROUNDS)} tones={ROUND_TONES} label={label} />
+  const label = `Responded to ${replies} of the last ${formatCount(answers.length, 'check')}`
+  return <HistoryBar symbols={answers.padStart(HISTORY_BAR_ROUNDS)} tones={ROUND_TONES} label={label} />
 }
 
 /** Draws one mark for each of the last 30 days, with today on the right. */
 export function DaysBar({ days, downMs }: HostRow['availability']) {
   return (
-    <Marks symbols={days} tones={DAY_TONES} label={`${describeDowntime(downMs)} in the last ${days.length} days`} />
+    <HistoryBar
+      symbols={days}
+      tones={DAY_TONES}
+      label={`${describeDowntime(downMs)} in the last ${days.length} days`}
+    />
   )
 }
 
 export const describeDowntime = (downMs: number) =>
-  downMs === 0 ? 'No unplanned downtime' : `Down for ${durationText(downMs)}`
+  downMs === 0 ? 'No unplanned downtime' : `Down for ${formatDurationText(downMs)}`
 
 export const formatAvailability = (ratio: number | undefined) =>
   ratio === undefined ? 'no data yet' : `${Number((ratio * 100).toFixed(2))} %`
 
-function Marks({ symbols, tones, label }: { symbols: string; tones: Readonly<Record<string, Tone>>; label: string }) {
+function HistoryBar({
+  symbols,
+  tones,
+  label,
+}: {
+  symbols: string
+  tones: Readonly<Record<string, Tone>>
+  label: string
+}) {
   const paths = useMemo(
     () =>
-      [...Map.groupBy([...symbols].keys(), (index) => tones[symbols.charAt(index)] ?? 'unknown')].map(([tone, at]) => {
-        const height = MARK_HEIGHTS[tone]
-        const marks = at.map((index) => `M${index * 4} ${5 - height / 2}h3v${height}h-3z`)
-        return <path key={tone} class={tone} d={marks.join('')} />
-      }),
+      [...Map.groupBy([...symbols].keys(), (index) => tones[symbols.charAt(index)] ?? 'unknown')].map(
+        ([tone, indexes]) => {
+          const height = MARK_HEIGHTS[tone]
+          const marks = indexes.map((index) => `M${index * 4} ${5 - height / 2}h3v${height}h-3z`)
+          return <path key={tone} class={tone} d={marks.join('')} />
+        },
+      ),
     [symbols, tones],
   )
   return (

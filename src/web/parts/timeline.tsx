@@ -1,5 +1,5 @@
 import type { ComponentChildren } from 'preact'
-import { clockTime, localTime } from '../../api/words/format.ts'
+import { formatClockTime, formatLocalTime } from '../../api/text/format.ts'
 import type { Tone } from './tone.tsx'
 
 type Entry = { readonly tone: Tone; readonly text: ComponentChildren }
@@ -19,15 +19,15 @@ export function Timeline({ entries }: { entries: readonly (Entry & { readonly wh
 
 /** Renders a timeline grouped by day in the browser's time zone, keeping the given order. */
 export function DatedTimeline({ entries }: { entries: readonly (Entry & { readonly at: string })[] }) {
-  const days = Map.groupBy(entries, ({ at }) => localTime(at).slice(0, 10))
+  const days = Map.groupBy(entries, ({ at }) => formatLocalTime(at).slice(0, 10))
   return (
     <>
-      {[...days].map(([day, those]) => (
+      {[...days].map(([day, dayEntries]) => (
         <div key={day} class="tight">
           <p class="dim">
             <b>{day}</b>
           </p>
-          <Timeline entries={those.map((entry) => ({ ...entry, when: clockTime(entry.at) }))} />
+          <Timeline entries={dayEntries.map((entry) => ({ ...entry, when: formatClockTime(entry.at) }))} />
         </div>
       ))}
     </>

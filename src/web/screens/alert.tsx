@@ -1,15 +1,20 @@
 import type { AlertReport, Delivery } from '../../api/alerts.ts'
-import { matchersOf, type Overview } from '../../api/page.ts'
-import { alertSentences, deliveryRemarks, describeAlertStatus, nonFeaturedAnnotations } from '../../api/words/alerts.ts'
-import { localTime } from '../../api/words/format.ts'
+import { buildSilenceMatchers, type Overview } from '../../api/page.ts'
+import {
+  describeAlertDetails,
+  describeAlertStatus,
+  formatDeliveryNotes,
+  listOtherAnnotations,
+} from '../../api/text/alerts.ts'
+import { formatLocalTime } from '../../api/text/format.ts'
 import { ActionButton } from '../actions/button.tsx'
-import { encodedPath } from '../data/call.ts'
+import { encodedPath } from '../data/api-client.ts'
 import { linkTo } from '../data/route.ts'
 import { Card, DefinitionList } from '../parts/card.tsx'
-import { FetchedContent, useFetch } from '../parts/fetched.tsx'
+import { FetchedContent, useFetch } from '../parts/fetch.tsx'
+import { joinWithDots } from '../parts/text.tsx'
 import { DatedTimeline } from '../parts/timeline.tsx'
 import { Badge, SEVERITY_TONE, type Tone } from '../parts/tone.tsx'
-import { joinWithDots } from '../parts/words.tsx'
 import { AlertButtons } from './firing.tsx'
 
 const TIMELINE_KIND_TONES: Partial<Record<AlertReport['timeline'][number]['kind'], Tone>> = {
@@ -55,9 +60,7 @@ export function AlertScreen({ id, overview }: { id: string; overview: Overview }
             <div class="stack">
               <DeliveriesCard deliveries={value.deliveries} />
               <Card title="Labels">
-                <DefinitionList
-                  rows={[...Object.entries(value.alert.labels), ...nonFeaturedAnnotations(value.alert)]}
-                />
+                <DefinitionList rows={[...Object.entries(value.alert.labels), ...listOtherAnnotations(value.alert)]} />
               </Card>
             </div>
           </div>
@@ -77,7 +80,7 @@ function Summary({ report, overview }: { report: AlertReport; overview: Overview
       aside={<Badge tone={status === 'resolved' ? 'ok' : SEVERITY_TONE[severity]}>{status}</Badge>}
     >
       <p class="dim">{describeAlertStatus(alert)}</p>
-      {alertSentences(report).map((text) => (
+      {describeAlertDetails(report).map((text) => (
         <p key={text} class="prose">
           {text}
         </p>
@@ -88,7 +91,7 @@ function Summary({ report, overview }: { report: AlertReport; overview: Overview
             id={id}
             acknowledgedBy={alert.acknowledged?.by}
             muted={muted?.by}
-            matchers={matchersOf(labels)}
+            matchers={buildSilenceMatchers(labels)}
           />
         )}
         {status === 'firing' && muted?.by === 'silence' && (
@@ -136,9 +139,9 @@ function DeliveriesCard({ deliveries }: { deliveries: readonly Delivery[] }) {
               </p>
               <p class="dim">
                 {joinWithDots(
-                  localTime((delivery.delivered ?? delivery.created).at),
+                  formatLocalTime((delivery.delivered ?? delivery.created).at),
                   `receiver ${delivery.receiver}`,
-                  deliveryRemarks(delivery),
+                  formatDeliveryNotes(delivery),
                 )}
               </p>
             </li>

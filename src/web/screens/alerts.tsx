@@ -1,16 +1,16 @@
 import type { Alert, AlertingReport, NotificationChannel } from '../../api/alerts.ts'
 import type { Overview } from '../../api/page.ts'
-import { alertRemarks } from '../../api/words/alerts.ts'
-import { durationText, formatTimeUntil } from '../../api/words/format.ts'
+import { formatAlertNotes } from '../../api/text/alerts.ts'
+import { formatDurationText, formatTimeUntil } from '../../api/text/format.ts'
 import { ActionButton } from '../actions/button.tsx'
-import { drillMessages } from '../actions/outcome.ts'
+import { describeDrillResults } from '../actions/outcome.ts'
 import { serverNow } from '../data/live.ts'
 import { linkTo } from '../data/route.ts'
 import { Card } from '../parts/card.tsx'
-import { FetchedContent, useFetch } from '../parts/fetched.tsx'
+import { FetchedContent, useFetch } from '../parts/fetch.tsx'
+import { joinWithDots, StatusList } from '../parts/text.tsx'
 import { DatedTimeline } from '../parts/timeline.tsx'
 import { Badge } from '../parts/tone.tsx'
-import { joinWithDots, StatusList } from '../parts/words.tsx'
 import { FiringAlerts } from './firing.tsx'
 
 export function AlertsScreen({ overview }: { overview: Overview }) {
@@ -20,10 +20,10 @@ export function AlertsScreen({ overview }: { overview: Overview }) {
       <div class="columns">
         <div class="stack">
           <FiringAlerts alerts={overview.alerts} total={overview.firing} />
-          {overview.silences.length > 0 && <Silences silences={overview.silences} />}
+          {overview.silences.length > 0 && <SilencesCard silences={overview.silences} />}
         </div>
         <div class="stack">
-          <Channels />
+          <ChannelsCard />
           <PastAlerts firing={overview.firing} />
         </div>
       </div>
@@ -31,7 +31,7 @@ export function AlertsScreen({ overview }: { overview: Overview }) {
   )
 }
 
-function Silences({ silences }: Pick<Overview, 'silences'>) {
+function SilencesCard({ silences }: Pick<Overview, 'silences'>) {
   return (
     <Card title="Silences">
       <ul class="items">
@@ -51,7 +51,7 @@ function Silences({ silences }: Pick<Overview, 'silences'>) {
   )
 }
 
-function Channels() {
+function ChannelsCard() {
   const report = useFetch<AlertingReport>('/api/v1/alerting', { everyMs: 3_000 })
   return (
     <Card title="Channels" aside={<ActionButton action={{ order: 'drill' }} />}>
@@ -65,14 +65,14 @@ function Channels() {
             ) : (
               <ul class="items">
                 {channels.map((channel) => (
-                  <Channel key={channel.name} {...channel} />
+                  <ChannelItem key={channel.name} {...channel} />
                 ))}
               </ul>
             )}
             {drill && (
               <>
-                <h3>Last drill, {durationText(drill.started.agoMs)} ago</h3>
-                <StatusList remarks={drillMessages(drill.legs)} />
+                <h3>Last drill, {formatDurationText(drill.started.agoMs)} ago</h3>
+                <StatusList remarks={describeDrillResults(drill.legs)} />
               </>
             )}
           </>
@@ -82,17 +82,17 @@ function Channels() {
   )
 }
 
-function Channel({ name, type, failing, queued, dead, lastDelivered }: NotificationChannel) {
+function ChannelItem({ name, type, failing, queued, dead, lastDelivered }: NotificationChannel) {
   return (
     <li>
       <p class="row">
-        <b>{name}</b> {failing && <Badge tone="critical">failing for {durationText(failing.since.agoMs)}</Badge>}
+        <b>{name}</b> {failing && <Badge tone="critical">failing for {formatDurationText(failing.since.agoMs)}</Badge>}
       </p>
       {failing?.error && <p class="sentences">{failing.error.sentence}</p>}
       <p class="dim">
         {joinWithDots(
           type !== name && type,
-          lastDelivered ? `last delivered ${durationText(lastDelivered.agoMs)} ago` : 'nothing delivered yet',
+          lastDelivered ? `last delivered ${formatDurationText(lastDelivered.agoMs)} ago` : 'nothing delivered yet',
           queued > 0 && `${queued} waiting`,
           dead > 0 && `${dead} undelivered`,
         )}
@@ -113,7 +113,7 @@ function PastAlerts({ firing }: Pick<Overview, 'firing'>) {
           <a class="name summary" href={linkTo('alerts', alert.id)}>
             {alert.summary || alert.name}
           </a>
-          <p class="dim">{joinWithDots(alert.status, alertRemarks(alert))}</p>
+          <p class="dim">{joinWithDots(alert.status, formatAlertNotes(alert))}</p>
         </>
       ),
     }))

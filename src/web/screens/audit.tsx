@@ -1,11 +1,11 @@
 import type { AuditFinding } from '../../api/audit.ts'
-import { findingCounts, findingGroups, findingLocation } from '../../api/words/audit.ts'
-import { auditTitleOf } from '../../api/words/audit-titles.ts'
-import { ageOf } from '../data/live.ts'
+import { formatFindingCounts, formatFindingLocation, groupFindings } from '../../api/text/audit.ts'
+import { getAuditTitle } from '../../api/text/audit-titles.ts'
+import { formatServerAge } from '../data/live.ts'
 import { DefinitionList } from '../parts/card.tsx'
-import { FetchedContent, useFetch } from '../parts/fetched.tsx'
+import { FetchedContent, useFetch } from '../parts/fetch.tsx'
+import { InlineText } from '../parts/text.tsx'
 import { Badge } from '../parts/tone.tsx'
-import { InlineText } from '../parts/words.tsx'
 
 /** The audit screen. An audit inspects every node, so it runs on request and not on a timer. */
 export function AuditScreen() {
@@ -14,7 +14,7 @@ export function AuditScreen() {
     <>
       <div class="row spread">
         <h1>Audit</h1>
-        <button type="button" disabled={audit.busy} onClick={audit.again}>
+        <button type="button" disabled={audit.busy} onClick={audit.rerun}>
           Run again
         </button>
       </div>
@@ -22,10 +22,10 @@ export function AuditScreen() {
         {({ findings }) => (
           <>
             <p class="dim">
-              Checked {ageOf(audit.at ?? 0)} ago: {findingCounts(findings)}.
+              Checked {formatServerAge(audit.at ?? 0)} ago: {formatFindingCounts(findings)}.
             </p>
-            {findingGroups(findings).map((group, index) => (
-              <Finding key={index} group={group} />
+            {groupFindings(findings).map((group, index) => (
+              <FindingGroupCard key={index} group={group} />
             ))}
           </>
         )}
@@ -34,7 +34,7 @@ export function AuditScreen() {
   )
 }
 
-function Finding({ group }: { group: readonly AuditFinding[] }) {
+function FindingGroupCard({ group }: { group: readonly AuditFinding[] }) {
   const [first] = group
   if (first === undefined) return null
   const remedies = [...new Set(group.map(({ remedy }) => remedy))].map((text) => (
@@ -45,13 +45,13 @@ function Finding({ group }: { group: readonly AuditFinding[] }) {
   return (
     <article class="card">
       <h2 class="row">
-        <Badge tone={first.severity}>{first.severity}</Badge> {auditTitleOf(first.code)}
+        <Badge tone={first.severity}>{first.severity}</Badge> {getAuditTitle(first.code)}
       </h2>
       <ul class="tight">
         {group.map((finding, index) => (
           <li key={index}>
             <InlineText text={finding.sentence} />{' '}
-            <span class="dim">{findingLocation(finding) && `(${findingLocation(finding)})`}</span>
+            <span class="dim">{formatFindingLocation(finding) && `(${formatFindingLocation(finding)})`}</span>
           </li>
         ))}
       </ul>

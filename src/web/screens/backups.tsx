@@ -1,20 +1,20 @@
 import type { BackupState, Backups } from '../../api/backups.ts'
-import { localTime } from '../../api/words/format.ts'
-import { count } from '../../core/phrase.ts'
-import { roughDuration } from '../../core/problems/words.ts'
+import { formatLocalTime } from '../../api/text/format.ts'
+import { formatCount } from '../../core/format.ts'
+import { formatRoundedDuration } from '../../core/problems/format.ts'
 import { linkTo } from '../data/route.ts'
 import { Card } from '../parts/card.tsx'
 import { CheckCards, useChecks } from '../parts/checks.tsx'
-import { FetchedContent, useFetch } from '../parts/fetched.tsx'
-import { LongList } from '../parts/long-list.tsx'
+import { FetchedContent, useFetch } from '../parts/fetch.tsx'
+import { InlineText, joinWithDots } from '../parts/text.tsx'
 import { Badge, compareTones, type Tone } from '../parts/tone.tsx'
-import { InlineText, joinWithDots } from '../parts/words.tsx'
+import { VirtualList } from '../parts/virtual-list.tsx'
 
 type GuestBackups = Backups['guests'][number]
 
 const DAY_MS = 86_400_000
 
-const STATES: Readonly<Record<BackupState, readonly [Tone, string]>> = {
+const STATE_BADGES: Readonly<Record<BackupState, readonly [Tone, string]>> = {
   ok: ['ok', 'ok'],
   running: ['info', 'running'],
   waiting: ['unknown', 'not due yet'],
@@ -28,7 +28,7 @@ const STATES: Readonly<Record<BackupState, readonly [Tone, string]>> = {
 
 export function BackupsScreen() {
   const backups = useFetch<Backups>('/api/v1/backups', { everyMs: 10_000 })
-  const servers = useChecks().value?.checks.filter(({ sourceKind }) => sourceKind === 'backup-server') ?? []
+  const serverChecks = useChecks().value?.checks.filter(({ sourceKind }) => sourceKind === 'backup-server') ?? []
   return (
     <>
       <h1>Backups</h1>
@@ -36,50 +36,51 @@ export function BackupsScreen() {
         {({ guests, jobs }) => (
           <div class="columns">
             <div class="stack">
-              <LastNight guests={guests} />
+              <BackupSummaryCard guests={guests} />
               <Card title="By guest">
-                <LongList
+                <VirtualList
                   items={guests.toSorted(
-                    (one, other) =>
-                      rankOf(one) - rankOf(other) || compareTones(STATES[one.state][0], STATES[other.state][0]),
+                    (a, b) =>
+                      getSortRank(a) - getSortRank(b) ||
+                      compareTones(STATE_BADGES[a.state][0], STATE_BADGES[b.state][0]),
                   )}
                   row={(guest) => <GuestLine key={`${guest.cluster}/${guest.id}`} guest={guest} />}
                 />
               </Card>
             </div>
-            <Jobs jobs={jobs} />
+            <BackupJobsCard jobs={jobs} />
           </div>
         )}
       </FetchedContent>
-      <CheckCards checks={servers} />
+      <CheckCards checks={serverChecks} />
     </>
   )
 }
 
 /** Guests that are not expected to have a backup come last. */
-const rankOf = ({ state }: GuestBackups) => Number(state === 'exempt')
+const getSortRank = ({ state }: GuestBackups) => Number(state === 'exempt')
 
-function LastNight({ guests }: Pick<Backups, 'guests'>) {
-  const expected = guests.filter(({ state }) => state !== 'exempt')
-  const saved = expected.filter(
+function BackupSummaryCard({ guests }: Pick<Backups, 'guests'>) {
+  const expectedGuests = guests.filter(({ state }) => state !== 'exempt')
+  const backedUpCount = expectedGuests.filter(
     ({ state, lastGood }) => state !== 'failed' && lastGood !== undefined && lastGood.agoMs < DAY_MS,
   ).length
-  const others = Map.groupBy(
-    expected.filter(({ state }) => state !== 'ok'),
+  const guestsByState = Map.groupBy(
+    expectedGuests.filter(({ state }) => state !== 'ok'),
     ({ state }) => state,
   )
   return (
     <Card title="Last 24 hours">
       <p>
         <b class="large">
-          {saved} of {count(expected.length, 'guest')}
+          {backedUpCount} of {formatCount(expectedGuests.length, 'guest')}
         </b>{' '}
         backed up
       </p>
       <p class="row">
-        {[...others].map(([state, those]) => (
-          <Badge key={state} tone={STATES[state][0]}>
-            {those.length} {STATES[state][1]}
+        {[...guestsByState].map(([state, group]) => (
+          <Badge key={state} tone={STATE_BADGES[state][0]}>
+            {group.length} {STATE_BADGES[state][1]}
           </Badge>
         ))}
       </p>
@@ -97,14 +98,22 @@ function GuestLine({ guest }: { guest: GuestBackups }) {
           <a class="name" href={linkTo('guest', `${cluster}/${id}`)}>
             {name} <span class="dim">({vmid})</span>
           </a>{' '}
-          <Badge tone={STATES[state][0]}>{STATES[state][1]}</Badge>
+          <Badge tone={STATE_BADGES[state][0]}>{STATE_BADGES[state][1]}</Badge>
         </p>
         <p class="row dim">
-          {lastGood ? `last successful backup ${roughDuration(lastGood.agoMs)} ago` : 'no backup found'}
+          {lastGood ? `last successful backup ${formatRoundedDuration(lastGood.agoMs)} ago` : 'no backup found'}
           {runs.length > 0 && (
-            <span class="runs" role="img" aria-label={`${failures} of the last ${count(runs.length, 'run')} failed`}>
+            <span
+              class="runs"
+              role="img"
+              aria-label={`${failures} of the last ${formatCount(runs.length, 'run')} failed`}
+            >
               {runs.toReversed().map(({ ended, ok, error }) => (
-                <span key={ended.at} class={ok ? 'ok' : 'critical'} title={joinWithDots(localTime(ended.at), error)} />
+                <span
+                  key={ended.at}
+                  class={ok ? 'ok' : 'critical'}
+                  title={joinWithDots(formatLocalTime(ended.at), error)}
+                />
               ))}
             </span>
           )}
@@ -119,7 +128,7 @@ function GuestLine({ guest }: { guest: GuestBackups }) {
   )
 }
 
-function Jobs({ jobs }: Pick<Backups, 'jobs'>) {
+function BackupJobsCard({ jobs }: Pick<Backups, 'jobs'>) {
   return (
     <Card title="Jobs">
       {jobs.length === 0 && <p class="dim">No backup jobs found. Add one in Proxmox under Datacenter → Backup.</p>}
@@ -128,13 +137,15 @@ function Jobs({ jobs }: Pick<Backups, 'jobs'>) {
           <li key={`${cluster}/${id}`}>
             <p class="row spread">
               <b>{id}</b>{' '}
-              <Badge tone={enabled ? STATES[state][0] : 'unknown'}>{enabled ? STATES[state][1] : 'disabled'}</Badge>
+              <Badge tone={enabled ? STATE_BADGES[state][0] : 'unknown'}>
+                {enabled ? STATE_BADGES[state][1] : 'disabled'}
+              </Badge>
             </p>
-            <p class="dim">{joinWithDots(schedule, storage && `to ${storage}`, count(guests, 'guest'))}</p>
+            <p class="dim">{joinWithDots(schedule, storage && `to ${storage}`, formatCount(guests, 'guest'))}</p>
             <p class="dim">
               {joinWithDots(
-                lastRun && `last ran ${roughDuration(lastRun.agoMs)} ago`,
-                next && `next run in ${roughDuration(next.inMs)}`,
+                lastRun && `last ran ${formatRoundedDuration(lastRun.agoMs)} ago`,
+                next && `next run in ${formatRoundedDuration(next.inMs)}`,
               )}
             </p>
           </li>

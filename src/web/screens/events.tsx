@@ -1,17 +1,17 @@
 import { useMemo, useState } from 'preact/hooks'
-import type { Event, Events } from '../../api/events.ts'
+import type { Event, EventsResponse } from '../../api/events.ts'
 import type { Overview } from '../../api/page.ts'
-import { count } from '../../core/phrase.ts'
-import { FetchedContent, useFetch } from '../parts/fetched.tsx'
-import { matchesSearch, type Options, SelectField, TextField } from '../parts/fields.tsx'
+import { formatCount } from '../../core/format.ts'
+import { FetchedContent, useFetch } from '../parts/fetch.tsx'
+import { matchesSearch, SelectField, type SelectOptions, TextField } from '../parts/fields.tsx'
+import { InlineText, joinWithDots } from '../parts/text.tsx'
 import { DatedTimeline } from '../parts/timeline.tsx'
-import { InlineText, joinWithDots } from '../parts/words.tsx'
 
 const INITIAL_EVENT_COUNT = 100
 /** The maximum number of events that the API returns in one request. */
 const MAX_EVENTS = 1000
 const SEVERITY_RANK = { debug: 0, info: 0, warning: 1, critical: 2 } as const
-const SEVERITIES: Options<number> = [
+const SEVERITY_OPTIONS: SelectOptions<number> = [
   [0, 'all'],
   [1, 'warning or worse'],
   [2, 'critical'],
@@ -21,16 +21,16 @@ const SEVERITIES: Options<number> = [
  * The event log. The server filters its whole history by host and code. The page filters the results by severity and
  * text.
  */
-export function EventsScreen({ host: linked, overview }: { host: string; overview: Overview }) {
-  const [host, setHost] = useState(linked)
+export function EventsScreen({ host: initialHost, overview }: { host: string; overview: Overview }) {
+  const [host, setHost] = useState(initialHost)
   const [code, setCode] = useState('')
   const [rank, setRank] = useState(0)
   const [search, setSearch] = useState('')
-  const [older, setOlder] = useState(false)
+  const [showOlder, setShowOlder] = useState(false)
   const query = new URLSearchParams({ limit: String(MAX_EVENTS), ...(host && { host }), ...(code && { code }) })
-  const log = useFetch<Events>(`/api/v1/events?${query}`, { on: overview.events })
+  const log = useFetch<EventsResponse>(`/api/v1/events?${query}`, { on: overview.events })
   const events = log.value?.events
-  const found = useMemo(
+  const matchingEvents = useMemo(
     () =>
       (events ?? [])
         .filter((event) => SEVERITY_RANK[event.severity] >= rank && matchesSearch(search, event.sentence, event.code))
@@ -38,8 +38,8 @@ export function EventsScreen({ host: linked, overview }: { host: string; overvie
     [events, rank, search],
   )
   const list = useMemo(
-    () => <EventList events={older ? found : found.slice(0, INITIAL_EVENT_COUNT)} codes />,
-    [found, older],
+    () => <EventList events={showOlder ? matchingEvents : matchingEvents.slice(0, INITIAL_EVENT_COUNT)} codes />,
+    [matchingEvents, showOlder],
   )
   return (
     <>
@@ -52,7 +52,7 @@ export function EventsScreen({ host: linked, overview }: { host: string; overvie
             set={setHost}
             options={optionsWithAll([host, ...overview.hosts.map(({ id }) => id)])}
           />
-          <SelectField label="Severity" value={rank} set={setRank} options={SEVERITIES} />
+          <SelectField label="Severity" value={rank} set={setRank} options={SEVERITY_OPTIONS} />
           <SelectField
             label="Code"
             value={code}
@@ -62,9 +62,9 @@ export function EventsScreen({ host: linked, overview }: { host: string; overvie
           <TextField label="Search" value={search} set={setSearch} />
         </div>
         <FetchedContent from={log}>{() => list}</FetchedContent>
-        {!older && found.length > INITIAL_EVENT_COUNT ? (
-          <button type="button" onClick={() => setOlder(true)}>
-            Show {count(found.length - INITIAL_EVENT_COUNT, 'older event')}
+        {!showOlder && matchingEvents.length > INITIAL_EVENT_COUNT ? (
+          <button type="button" onClick={() => setShowOlder(true)}>
+            Show {formatCount(matchingEvents.length - INITIAL_EVENT_COUNT, 'older event')}
           </button>
         ) : (
           events?.length === MAX_EVENTS && (
@@ -78,7 +78,7 @@ export function EventsScreen({ host: linked, overview }: { host: string; overvie
   )
 }
 
-function optionsWithAll(names: readonly string[]): Options<string> {
+function optionsWithAll(names: readonly string[]): SelectOptions<string> {
   return [...new Set(['', ...names])].sort().map((name) => [name, name || 'all'])
 }
 
@@ -87,13 +87,13 @@ export function EventList({ events, codes }: { events: readonly Event[]; codes?:
   return (
     <DatedTimeline
       entries={events.map(({ at, severity, sentence, code }) => {
-        const grave = severity === 'warning' || severity === 'critical'
+        const isSevere = severity === 'warning' || severity === 'critical'
         return {
           at,
-          tone: grave ? severity : 'unknown',
+          tone: isSevere ? severity : 'unknown',
           text: (
             <>
-              <InlineText text={sentence} /> {codes && <p class="dim">{joinWithDots(grave && severity, code)}</p>}
+              <InlineText text={sentence} /> {codes && <p class="dim">{joinWithDots(isSevere && severity, code)}</p>}
             </>
           ),
         }

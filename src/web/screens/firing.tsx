@@ -1,12 +1,12 @@
 import type { AlertRow } from '../../api/page.ts'
 import { ActionButton } from '../actions/button.tsx'
 import { DEFAULT_DURATION_MS } from '../actions/catalog.ts'
-import { ageOf } from '../data/live.ts'
+import { formatServerAge } from '../data/live.ts'
 import { linkTo } from '../data/route.ts'
 import { Card } from '../parts/card.tsx'
-import { LongList } from '../parts/long-list.tsx'
+import { joinWithDots } from '../parts/text.tsx'
 import { SEVERITY_TONE, WithStatusIcon } from '../parts/tone.tsx'
-import { joinWithDots } from '../parts/words.tsx'
+import { VirtualList } from '../parts/virtual-list.tsx'
 
 const MUTED_LABELS = { silence: 'silenced', inhibition: 'inhibited' } as const
 
@@ -16,7 +16,7 @@ export function FiringAlerts({ alerts, total }: { alerts: readonly AlertRow[]; t
       {alerts.length === 0 ? (
         <p class="dim">No alerts are firing.</p>
       ) : (
-        <LongList items={alerts} row={(alert) => <AlertLine key={alert.id} alert={alert} />} />
+        <VirtualList items={alerts} row={(alert) => <AlertLine key={alert.id} alert={alert} />} />
       )}
       {total > alerts.length && <p class="dim">and {total - alerts.length} more</p>}
     </Card>
@@ -34,7 +34,7 @@ function AlertLine({ alert }: { alert: AlertRow }) {
         <p class="dim">
           {joinWithDots(
             severity,
-            `for ${ageOf(started)}`,
+            `for ${formatServerAge(started)}`,
             muted && MUTED_LABELS[muted],
             acknowledgedBy && `acknowledged by ${acknowledgedBy}`,
           )}

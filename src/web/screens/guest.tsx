@@ -1,14 +1,14 @@
 import { type GuestDetails, type Overview, PAGE_PATHS } from '../../api/page.ts'
 import { ActionButton } from '../actions/button.tsx'
-import { encodedPath } from '../data/call.ts'
-import { roughAgeOf } from '../data/live.ts'
+import { encodedPath } from '../data/api-client.ts'
+import { formatApproximateAge } from '../data/live.ts'
 import { linkTo } from '../data/route.ts'
 import { Card, DefinitionList } from '../parts/card.tsx'
-import { FetchedContent, useFetch } from '../parts/fetched.tsx'
+import { FetchedContent, useFetch } from '../parts/fetch.tsx'
 import { Graphs } from '../parts/graphs.tsx'
+import { InlineText } from '../parts/text.tsx'
 import { DatedTimeline } from '../parts/timeline.tsx'
 import { Badge } from '../parts/tone.tsx'
-import { InlineText } from '../parts/words.tsx'
 
 /** The screen of one guest. `id` has the form `CLUSTER/qemu/100`. */
 export function GuestScreen({ id, overview }: { id: string; overview: Overview }) {
@@ -19,14 +19,16 @@ export function GuestScreen({ id, overview }: { id: string; overview: Overview }
   return (
     <>
       {details.value === undefined && <h1>Guest</h1>}
-      <FetchedContent from={details}>{(guest) => <Guest guest={guest} overview={overview} />}</FetchedContent>
+      <FetchedContent from={details}>
+        {(guest) => <GuestDetailsView guest={guest} overview={overview} />}
+      </FetchedContent>
     </>
   )
 }
 
-function Guest({ guest, overview }: { guest: GuestDetails; overview: Overview }) {
+function GuestDetailsView({ guest, overview }: { guest: GuestDetails; overview: Overview }) {
   const { id, cluster, name, vmid, node, lastBackup, action, events } = guest
-  const host = overview.hosts.find((each) => each.cluster === cluster && each.node?.name === node)
+  const host = overview.hosts.find((row) => row.cluster === cluster && row.node?.name === node)
   return (
     <>
       <div class="row spread">
@@ -57,7 +59,7 @@ function Guest({ guest, overview }: { guest: GuestDetails; overview: Overview })
               rows={[
                 ['Node', host ? <a href={linkTo('hosts', host.id)}>{node}</a> : node],
                 ['HA', guest.ha ?? 'not managed'],
-                ['Last backup', lastBackup === undefined ? 'none known' : `${roughAgeOf(lastBackup)} ago`],
+                ['Last backup', lastBackup === undefined ? 'none known' : `${formatApproximateAge(lastBackup)} ago`],
                 ...guest.facts,
               ]}
             />

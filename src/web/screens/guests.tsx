@@ -1,14 +1,14 @@
 import { useState } from 'preact/hooks'
 import { type GuestList, type GuestRow, type Overview, PAGE_PATHS } from '../../api/page.ts'
-import { list } from '../../core/phrase.ts'
+import { formatList } from '../../core/format.ts'
 import { ActionButton } from '../actions/button.tsx'
-import { roughAgeOf } from '../data/live.ts'
+import { formatApproximateAge } from '../data/live.ts'
 import { linkTo } from '../data/route.ts'
-import { FetchedContent, useFetch } from '../parts/fetched.tsx'
+import { FetchedContent, useFetch } from '../parts/fetch.tsx'
 import { matchesSearch, TextField } from '../parts/fields.tsx'
-import { LongTableBody } from '../parts/long-list.tsx'
+import { joinWithDots } from '../parts/text.tsx'
 import { Badge, Gauge, Note } from '../parts/tone.tsx'
-import { joinWithDots } from '../parts/words.tsx'
+import { VirtualTableBody } from '../parts/virtual-list.tsx'
 
 const TONE_RANKS = { critical: 0, warning: 1, info: 2, ok: 2, unknown: 3 } as const
 
@@ -18,24 +18,27 @@ type Column = {
   /** If set, the column is initially sorted in descending order. */
   readonly startsDescending?: boolean
   /** If set, the column is hidden on phones, and its value appears under the guest's name instead. */
-  readonly isWide?: boolean
+  readonly isHiddenOnMobile?: boolean
 }
 
-const BY_STATE: Column = { title: 'State', key: ({ tone, state }) => TONE_RANKS[tone] + Number(state === 'template') }
+const STATE_COLUMN: Column = {
+  title: 'State',
+  key: ({ tone, state }) => TONE_RANKS[tone] + Number(state === 'template'),
+}
 const COLUMNS: readonly Column[] = [
   { title: 'Guest', key: ({ name }) => name },
-  BY_STATE,
-  { title: 'Node', key: ({ node }) => node, isWide: true },
+  STATE_COLUMN,
+  { title: 'Node', key: ({ node }) => node, isHiddenOnMobile: true },
   { title: 'CPU', key: ({ cpuRatio }) => cpuRatio ?? -1, startsDescending: true },
   { title: 'Memory', key: ({ memoryRatio }) => memoryRatio ?? -1, startsDescending: true },
-  { title: 'HA', key: ({ ha }) => ha ?? '', startsDescending: true, isWide: true },
-  { title: 'Last backup', key: ({ lastBackup }) => lastBackup ?? 0, isWide: true },
+  { title: 'HA', key: ({ ha }) => ha ?? '', startsDescending: true, isHiddenOnMobile: true },
+  { title: 'Last backup', key: ({ lastBackup }) => lastBackup ?? 0, isHiddenOnMobile: true },
 ]
 
 /** Lists the guests of one cluster, or of all clusters. */
 export function GuestsScreen({ cluster, overview }: { cluster: string; overview: Overview }) {
   const [search, setSearch] = useState('')
-  const fetched = useFetch<GuestList>(PAGE_PATHS.guests, { everyMs: 5_000, on: overview.events })
+  const guestList = useFetch<GuestList>(PAGE_PATHS.guests, { everyMs: 5_000, on: overview.events })
   const clusters = overview.clusters.filter(({ id }) => cluster === '' || id === cluster)
   const isShown = (guest: GuestRow) =>
     (cluster === '' || guest.cluster === cluster) &&
@@ -51,15 +54,15 @@ export function GuestsScreen({ cluster, overview }: { cluster: string; overview:
       ) : (
         <section class="card" aria-label="Guests">
           <TextField label="Find a guest" placeholder="name, VMID, node, state or tag" value={search} set={setSearch} />
-          <FetchedContent from={fetched}>
+          <FetchedContent from={guestList}>
             {({ guests, outdated }) => (
               <>
                 {outdated.length > 0 && (
                   <Note tone="warning">
-                    No node with quorum is responding in {list(outdated)}. This is the last known state.
+                    No node with quorum is responding in {formatList(outdated)}. This is the last known state.
                   </Note>
                 )}
-                <GuestTable guests={guests.filter(isShown)} namesCluster={clusters.length > 1} />
+                <GuestTable guests={guests.filter(isShown)} showCluster={clusters.length > 1} />
               </>
             )}
           </FetchedContent>
@@ -69,11 +72,11 @@ export function GuestsScreen({ cluster, overview }: { cluster: string; overview:
   )
 }
 
-function GuestTable({ guests, namesCluster }: { guests: readonly GuestRow[]; namesCluster: boolean }) {
-  const [{ column, isDescending }, setOrder] = useState({ column: BY_STATE, isDescending: false })
+function GuestTable({ guests, showCluster }: { guests: readonly GuestRow[]; showCluster: boolean }) {
+  const [{ column, isDescending }, setOrder] = useState({ column: STATE_COLUMN, isDescending: false })
   if (guests.length === 0) return <p class="dim">No matching guests.</p>
   const sorted = guests.toSorted(
-    (one, other) => compare(column.key(one), column.key(other)) * (isDescending ? -1 : 1) || one.vmid - other.vmid,
+    (a, b) => compare(column.key(a), column.key(b)) * (isDescending ? -1 : 1) || a.vmid - b.vmid,
   )
   const sortBy = (next: Column) =>
     setOrder({ column: next, isDescending: next === column ? !isDescending : next.startsDescending === true })
@@ -81,22 +84,22 @@ function GuestTable({ guests, namesCluster }: { guests: readonly GuestRow[]; nam
     <table class="guests">
       <thead>
         <tr>
-          {COLUMNS.map((each) => (
+          {COLUMNS.map((header) => (
             <th
-              key={each.title}
-              class={each.isWide ? 'wide' : undefined}
-              aria-sort={each !== column ? undefined : isDescending ? 'descending' : 'ascending'}
+              key={header.title}
+              class={header.isHiddenOnMobile ? 'wide' : undefined}
+              aria-sort={header !== column ? undefined : isDescending ? 'descending' : 'ascending'}
             >
-              <button type="button" onClick={() => sortBy(each)}>
-                {each.title}
+              <button type="button" onClick={() => sortBy(header)}>
+                {header.title}
               </button>
             </th>
           ))}
         </tr>
       </thead>
-      <LongTableBody
+      <VirtualTableBody
         items={sorted}
-        row={(guest) => <GuestLine key={guest.id} guest={guest} namesCluster={namesCluster} />}
+        row={(guest) => <GuestLine key={guest.id} guest={guest} showCluster={showCluster} />}
       />
     </table>
   )
@@ -104,14 +107,14 @@ function GuestTable({ guests, namesCluster }: { guests: readonly GuestRow[]; nam
 
 const collator = new Intl.Collator(undefined, { numeric: true })
 
-function compare(one: string | number, other: string | number): number {
-  return typeof one === 'number' ? one - Number(other) : collator.compare(one, String(other))
+function compare(a: string | number, b: string | number): number {
+  return typeof a === 'number' ? a - Number(b) : collator.compare(a, String(b))
 }
 
-function GuestLine({ guest, namesCluster }: { guest: GuestRow; namesCluster: boolean }) {
+function GuestLine({ guest, showCluster }: { guest: GuestRow; showCluster: boolean }) {
   const { id, name, vmid, ha, lastBackup, action } = guest
-  const node = namesCluster ? `${guest.cluster}/${guest.node}` : guest.node
-  const backup = lastBackup === undefined ? undefined : `${roughAgeOf(lastBackup)} ago`
+  const node = showCluster ? `${guest.cluster}/${guest.node}` : guest.node
+  const backup = lastBackup === undefined ? undefined : `${formatApproximateAge(lastBackup)} ago`
   return (
     <tr>
       <td>

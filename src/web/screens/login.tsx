@@ -1,11 +1,11 @@
 import { useEffect, useState } from 'preact/hooks'
 import type { Session } from '../../api/session.ts'
-import { toRelativeUrl } from '../data/call.ts'
+import { toRelativeUrl } from '../data/api-client.ts'
 import { route } from '../data/route.ts'
 import { logIn, SESSION_PATH } from '../data/session.ts'
 import { TextField } from '../parts/fields.tsx'
+import { InlineText } from '../parts/text.tsx'
 import { Note } from '../parts/tone.tsx'
-import { InlineText } from '../parts/words.tsx'
 
 /** The screen to return to after logging in, such as the alert that a notification links to. */
 let destination = '#/'
@@ -16,10 +16,10 @@ rememberDestination()
 route.subscribe(rememberDestination)
 
 export function LoginScreen({ who }: { who: Session }) {
-  const done = who.user !== undefined && who.mayRead
+  const isLoggedIn = who.user !== undefined && who.mayRead
   useEffect(() => {
-    if (done) location.replace(destination)
-  }, [done])
+    if (isLoggedIn) location.replace(destination)
+  }, [isLoggedIn])
   return (
     <div class="card login">
       <h1>Log in</h1>
@@ -35,15 +35,15 @@ export function LoginForm({ who }: { who: Session }) {
   const [name, setName] = useState('')
   const [password, setPassword] = useState('')
   const [busy, setBusy] = useState(false)
-  const [refusal, setRefusal] = useState<string>()
-  const problem = refusal ?? who.problem
+  const [loginError, setLoginError] = useState<string>()
+  const problem = loginError ?? who.problem
   const submit = async (event: Event) => {
     event.preventDefault()
     setBusy(true)
     const reply = await logIn({ name: name.trim(), password })
     setBusy(false)
     setPassword('')
-    setRefusal(reply.ok ? undefined : reply.sentence)
+    setLoginError(reply.ok ? undefined : reply.sentence)
   }
   return (
     <form class="stack" onSubmit={submit}>

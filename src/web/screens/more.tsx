@@ -1,13 +1,13 @@
 import type { Overview } from '../../api/page.ts'
-import { toRelativeUrl } from '../data/call.ts'
+import { toRelativeUrl } from '../data/api-client.ts'
 import { linkTo } from '../data/route.ts'
-import { screensOf } from '../frame/top-bar.tsx'
+import { listScreenLinks } from '../frame/top-bar.tsx'
 import { Icon } from '../parts/icon.tsx'
 
 /** Lists the screens that do not fit into a phone's tab bar. */
 export function MoreScreen({ overview }: { overview: Overview }) {
   const links = [
-    ...screensOf(overview)
+    ...listScreenLinks(overview)
       .filter(({ isSecondary }) => isSecondary)
       .map(({ screen, icon, label }) => ({ href: linkTo(screen), icon, label })),
     { href: toRelativeUrl('/runbook'), icon: 'book', label: 'Runbook' } as const,

@@ -1,41 +1,43 @@
 import { type Overview, PAGE_PATHS, type PowerPlan } from '../../api/page.ts'
+import { describePowerOutage, describeStageProgress, NO_UPS_MESSAGE } from '../../api/text/ups.ts'
+import { formatElapsed } from '../../api/text/ups-plan.ts'
 import type { UpsOutage, UpsStatusResponse } from '../../api/ups.ts'
-import { describeStageProgress, NO_UPS, outageSentence } from '../../api/words/ups.ts'
-import { formatElapsed } from '../../api/words/ups-plan.ts'
-import { durationText } from '../../core/phrase.ts'
+import { formatDurationText } from '../../core/format.ts'
 import { ActionButton } from '../actions/button.tsx'
-import { ageOf } from '../data/live.ts'
+import { formatServerAge } from '../data/live.ts'
 import { UpsCard } from '../overview/ups.tsx'
 import { Card, DefinitionList } from '../parts/card.tsx'
-import { FetchedContent, useFetch } from '../parts/fetched.tsx'
-import { LongList } from '../parts/long-list.tsx'
+import { FetchedContent, useFetch } from '../parts/fetch.tsx'
+import { joinWithDots, SentenceList, StatusList } from '../parts/text.tsx'
 import { DatedTimeline, Timeline } from '../parts/timeline.tsx'
 import { Meter } from '../parts/tone.tsx'
-import { joinWithDots, SentenceList, StatusList } from '../parts/words.tsx'
+import { VirtualList } from '../parts/virtual-list.tsx'
 
 export function PowerPlanScreen({ overview }: { overview: Overview }) {
   return (
     <>
       <h1>Power plan</h1>
-      {overview.ups === null ? <p>{NO_UPS}</p> : <Plan {...overview} ups={overview.ups} />}
+      {overview.ups === null ? <p>{NO_UPS_MESSAGE}</p> : <PowerPlanView {...overview} ups={overview.ups} />}
     </>
   )
 }
 
-function Plan({ ups, powerFailure, events }: Overview & { ups: object }) {
+function PowerPlanView({ ups, powerFailure, events }: Overview & { ups: object }) {
   const plan = useFetch<PowerPlan>(PAGE_PATHS.plan, {
     everyMs: powerFailure ? 10_000 : 60_000,
     on: powerFailure?.next?.sentence,
     slow: true,
   })
-  const record = useFetch<UpsStatusResponse>('/api/v1/ups', { everyMs: 5_000, on: events })
+  const upsStatus = useFetch<UpsStatusResponse>('/api/v1/ups', { everyMs: 5_000, on: events })
   return (
     <div class="columns">
       <div class="stack">
-        <FetchedContent from={record}>{({ outage }) => outage && <Outage outage={outage} />}</FetchedContent>
+        <FetchedContent from={upsStatus}>
+          {({ outage }) => outage && <CurrentOutageCard outage={outage} />}
+        </FetchedContent>
         <Card
           title={plan.value?.title ?? 'Forecast'}
-          aside={plan.at !== undefined && <span class="dim">as of {ageOf(plan.at)} ago</span>}
+          aside={plan.at !== undefined && <span class="dim">as of {formatServerAge(plan.at)} ago</span>}
         >
           <FetchedContent from={plan}>{(value) => <Forecast {...value} />}</FetchedContent>
         </Card>
@@ -50,10 +52,10 @@ function Plan({ ups, powerFailure, events }: Overview & { ups: object }) {
           </div>
         </UpsCard>
         {plan.value && <HostRuntimesCard hosts={plan.value.hosts} />}
-        {record.value && record.value.ended.length > 0 && (
+        {upsStatus.value && upsStatus.value.ended.length > 0 && (
           <Card title="Past power failures">
             <DatedTimeline
-              entries={record.value.ended.map(({ started, report }) => ({
+              entries={upsStatus.value.ended.map(({ started, report }) => ({
                 at: started,
                 tone: 'unknown',
                 text: report,
@@ -90,11 +92,11 @@ function HostRuntimesCard({ hosts }: Pick<PowerPlan, 'hosts'>) {
   const longestMs = Math.max(1, ...hosts.map((host) => host.lostPowerAfterMs ?? host.offAfterMs ?? 0))
   return (
     <Card title="How long each host stays up">
-      <LongList
+      <VirtualList
         items={hosts}
         row={({ host, stage, offAfterMs, lostPowerAfterMs }) => {
           const endMs = lostPowerAfterMs ?? offAfterMs
-          const crashes = lostPowerAfterMs !== undefined
+          const losesPower = lostPowerAfterMs !== undefined
           return (
             <li key={host} class="item tight">
               <p class="row spread">
@@ -102,12 +104,12 @@ function HostRuntimesCard({ hosts }: Pick<PowerPlan, 'hosts'>) {
                 <span class="dim">
                   {joinWithDots(
                     stage === undefined ? 'stays up' : `stage ${stage}`,
-                    endMs !== undefined && `${crashes ? 'power lost' : 'off'} after ${durationText(endMs)}`,
+                    endMs !== undefined && `${losesPower ? 'power lost' : 'off'} after ${formatDurationText(endMs)}`,
                   )}
                 </span>
               </p>
               <Meter
-                tone={crashes ? 'critical' : 'info'}
+                tone={losesPower ? 'critical' : 'info'}
                 ratio={endMs === undefined ? Number(stage === undefined) : endMs / longestMs}
               />
             </li>
@@ -118,12 +120,12 @@ function HostRuntimesCard({ hosts }: Pick<PowerPlan, 'hosts'>) {
   )
 }
 
-function Outage({ outage }: { outage: UpsOutage }) {
+function CurrentOutageCard({ outage }: { outage: UpsOutage }) {
   return (
     <Card title="What has happened so far">
       <SentenceList
         of={[
-          outageSentence(outage),
+          describePowerOutage(outage),
           ...outage.stages.map((stage) => `Stage ${describeStageProgress({ ...stage, postponedTo: undefined })}`),
         ]}
       />

@@ -1,5 +1,5 @@
 import { CheckCards, useChecks } from '../parts/checks.tsx'
-import { FetchedContent } from '../parts/fetched.tsx'
+import { FetchedContent } from '../parts/fetch.tsx'
 
 export function StorageScreen() {
   return (

@@ -77,7 +77,7 @@ class Watchdog {
     })
   }
 
-  get owes(): boolean {
+  get hasOutletsLeftOff(): boolean {
     const folder = join(this.daemon.stateDirectory, 'breadcrumbs')
     return existsSync(folder) && readdirSync(folder).some((name) => !name.startsWith('.'))
   }
@@ -90,7 +90,8 @@ class Watchdog {
       // Only its clocks can stop a watchdog that is about to send an OFF. See "What it cannot do" in docs/pair.md.
       const { stdout } = this.daemon
       const isVerified = hadCut && stdout.lastIndexOf('outlets-off') >= stdout.lastIndexOf('cycle-begun')
-      const lostMs = clocksStand && (isVerified || !this.owes) ? Math.floor(performance.now() - sinceMs) - 20 : 0
+      const lostMs =
+        clocksStand && (isVerified || !this.hasOutletsLeftOff) ? Math.floor(performance.now() - sinceMs) - 20 : 0
       writeFileSync(`${this.#clockFile}.new`, `${Number(readFileSync(this.#clockFile, 'utf8')) - lostMs}`)
       renameSync(`${this.#clockFile}.new`, this.#clockFile)
       this.daemon.signal('SIGCONT')
@@ -214,17 +215,17 @@ try {
     await lookAfter()
   }
   await until(() => lookAfter().then(() => lab.until(({ hosts }) => hosts.every(({ state }) => state === 'up'), 2_000)))
-  await until(() => watchdogs.every(({ owes }) => !owes))
+  await until(() => watchdogs.every(({ hasOutletsLeftOff }) => !hasOutletsLeftOff))
   countOffs()
   const { hosts, cuts } = lab.world
   const notUp = hosts.filter(({ state }) => state !== 'up').map(({ name, state }) => `${name} ${state}`)
-  const owing = watchdogs.filter(({ owes }) => owes).length
+  const owing = watchdogs.filter(({ hasOutletsLeftOff }) => hasOutletsLeftOff).length
   const crashes = pair.output.match(/Internal error.*/g) ?? []
   if (notUp.length + owing > 0 || offs.length !== outages.length) say(pair.output.slice(-30_000))
   console.log(
     JSON.stringify({
       outages,
-      cuts: cuts.map(({ host, hostWas }) => `${host} ${hostWas}`),
+      cuts: cuts.map(({ host, previousHostState }) => `${host} ${previousHostState}`),
       offs: offs.length,
       twoHands: twoHands(),
       notUp,

@@ -195,7 +195,7 @@ describe.skipIf(reason).concurrent('several real watchdogs on a real etcd', () =
     expect(
       site.lab
         .state()
-        .cuts.map(({ host, hostWas }) => `${host} ${hostWas}`)
+        .cuts.map(({ host, previousHostState }) => `${host} ${previousHostState}`)
         .sort(),
     ).toEqual(['pve3 standby', 'pve4 standby'])
 

@@ -7,7 +7,7 @@ import type { TestContext } from 'vitest'
 import { stringify } from 'yaml'
 import { ChannelServer } from '../../../src/lab/servers/channels/channel-server.ts'
 import { WebhookEmulator } from '../../../src/lab/servers/channels/webhook.ts'
-import { claimNetwork } from '../../../src/lab/testing/network.ts'
+import { reserveSubnet } from '../../../src/lab/testing/network.ts'
 import { type Answer, type DaemonOptions, DaemonProcess } from './daemon-process.ts'
 import { PATIENCE_MS, until } from './until.ts'
 
@@ -54,7 +54,7 @@ export class AlertSite {
   static async open(more: object = {}): Promise<AlertSite> {
     const manners = new WebhookEmulator()
     const sink = await ChannelServer.open(manners)
-    const site = new AlertSite(mkdtempSync(join(tmpdir(), 'watchdog-alerts-')), await claimNetwork(), sink, manners)
+    const site = new AlertSite(mkdtempSync(join(tmpdir(), 'watchdog-alerts-')), await reserveSubnet(), sink, manners)
     mkdirSync(site.stateDirectory)
     site.configure(more)
     return site

@@ -4,7 +4,7 @@ import { join } from 'node:path'
 import type { TestContext } from 'vitest'
 import { stringify } from 'yaml'
 import { LAB_CREDENTIALS, type Lab, type LabOptions, startLab } from '../../../src/lab/servers/index.ts'
-import { claimNetwork, FREE_PORTS } from '../../../src/lab/testing/network.ts'
+import { FREE_PORTS, reserveSubnet } from '../../../src/lab/testing/network.ts'
 import type { WorldSpec } from '../../../src/lab/world/index.ts'
 import { type DaemonOptions, DaemonProcess } from './daemon-process.ts'
 import { slowness } from './slowness.ts'
@@ -15,7 +15,7 @@ export function smallLab(): WorldSpec {
     name,
     supplies: [{ strip: 'strip', outlet }],
     bootMs: 300,
-    kernelMs: 200,
+    kernelBootMs: 200,
   })
   return {
     strips: [{ name: 'strip', deviceId: '8006A1B2C3D4E5F60718293A4B5C6D7E8F901234', outletCount: 4, rebootMs: 1_000 }],
@@ -60,7 +60,7 @@ export class LabSite {
   }
 
   static async open(options: Partial<LabOptions> = {}): Promise<LabSite> {
-    const network = await claimNetwork()
+    const network = await reserveSubnet()
     const lab = await startLab({ spec: smallLab(), ports: FREE_PORTS, network, ...options })
     const site = new LabSite(lab, network, mkdtempSync(join(tmpdir(), 'watchdog-e2e-')), await slowness())
     mkdirSync(site.stateDirectory)
@@ -140,7 +140,7 @@ export class LabSite {
   }
 
   /** Returns the breadcrumbs of the outlets that still have to be turned on. */
-  marks(): string[] {
+  breadcrumbs(): string[] {
     const folder = join(this.stateDirectory, 'breadcrumbs')
     return existsSync(folder) ? readdirSync(folder) : []
   }

@@ -10,7 +10,7 @@ export async function story(daemon: DaemonProcess, host: string): Promise<string
 }
 
 export const switchings = (site: LabSite) =>
-  site.lab.state().switchings.map(({ outlet, on, by }) => `${outlet} ${on ? 'on' : 'off'} by ${by}`)
+  site.lab.state().relayChanges.map(({ outlet, on, by }) => `${outlet} ${on ? 'on' : 'off'} by ${by}`)
 
 /** The value of one sample on the metrics page. */
 export async function metric(daemon: DaemonProcess, sample: string): Promise<number> {
@@ -21,6 +21,6 @@ export async function metric(daemon: DaemonProcess, sample: string): Promise<num
 export function orderly(site: LabSite): void {
   const { violations, hosts } = site.lab.state()
   expect(violations).toEqual([])
-  expect(site.marks()).toEqual([])
+  expect(site.breadcrumbs()).toEqual([])
   expect(hosts.map(({ state }) => state)).toEqual(hosts.map(() => 'up'))
 }

@@ -3,9 +3,9 @@ import { mkdtempSync, readdirSync, readFileSync, rmSync, writeFileSync } from 'n
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { afterAll, describe, expect, it } from 'vitest'
-import { readAlertmanager } from '../../../src/cli/read-alertmanager.ts'
+import { parseAlertmanagerYaml } from '../../../src/cli/read-alertmanager.ts'
 import { checkAlertmanager } from '../../../src/clients/alertmanager/check.ts'
-import { relayReceiverSnippet } from '../../../src/clients/alertmanager/receiver-text.ts'
+import { formatRelayReceiverYaml } from '../../../src/clients/alertmanager/receiver-snippet.ts'
 import { matchRoutes } from '../../../src/clients/alertmanager/routes.ts'
 import { missingPeers, peer } from '../../peers/find-peer.ts'
 import { generateConfiguration } from './generate.ts'
@@ -45,11 +45,11 @@ function refusedByAmtool(files: readonly string[]): ReadonlyMap<string, string |
 
 /** Returns the error that the checker predicts for Alertmanager 0.25, if any. */
 function refusedByUs(text: string): string | undefined {
-  const read = readAlertmanager(text, 'alertmanager.yml')
+  const read = parseAlertmanagerYaml(text, 'alertmanager.yml')
   if (!read.ok) return read.sentence
   const { findings, model } = checkAlertmanager(read.source, OPTIONS)
   const refused = findings.find(({ why }) => why === 'Alertmanager rejects the whole file.')
-  const need = model.needs.find(({ refusedBefore }) => refusedBefore)
+  const need = model.needs.find(({ rejectedByOlderVersions }) => rejectedByOlderVersions)
   return refused?.sentence ?? (need === undefined ? undefined : `${need.entry.path.join('.')} needs ${need.version}`)
 }
 
@@ -76,7 +76,7 @@ describe.skipIf(reason)('amtool agrees', () => {
     verdicts ??= refusedByAmtool(cases.map((each) => join(folder, each)))
     const theirs = verdicts.get(file)
     expect([theirs, refusedByUs(text) !== undefined]).toEqual([theirs, theirs !== undefined])
-    const read = readAlertmanager(text, file)
+    const read = parseAlertmanagerYaml(text, file)
     if (theirs !== undefined || !read.ok) return
     const { model } = checkAlertmanager(read.source, OPTIONS)
     for (const labels of ALERTS) {
@@ -117,11 +117,11 @@ describe.skipIf(reason)('amtool agrees', () => {
       [undefined, undefined, 'Watchdog'],
       ['http://10.0.0.7:8000', 'https://relay.example.org/watchdog/hooks/alertmanager', 'It\'s "dead" \\'],
     ] as const) {
-      const text = relayReceiverSnippet({ a, b }, deadMan)
+      const text = formatRelayReceiverYaml({ a, b }, deadMan)
       const file = join(directory, 'pasted.yml')
       writeFileSync(file, text)
       expect(amtool('check-config', file)).toMatchObject({ status: 0, stdout: expect.stringContaining('1 receivers') })
-      const read = readAlertmanager(text, file)
+      const read = parseAlertmanagerYaml(text, file)
       const report = read.ok ? checkAlertmanager(read.source, { deadMan, relays: [] }) : undefined
       expect(report?.findings).toEqual([])
       expect(report?.deadMan).toEqual([{ receiver: 'proxmox-watchdog', tellsSomebody: true, everyMs: 60_000 }])

@@ -1,4 +1,4 @@
-import { SECTION_SCHEMAS } from '../../../src/clients/alertmanager/grammar/structures.ts'
+import { SECTION_SCHEMAS } from '../../../src/clients/alertmanager/grammar/schemas.ts'
 
 /** Sample YAML values for each type. The first table has valid values, and the second has nearly valid ones. */
 const RIGHT: Readonly<Record<string, readonly string[]>> = {

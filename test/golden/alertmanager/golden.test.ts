@@ -1,12 +1,12 @@
 import { readdirSync, readFileSync, writeFileSync } from 'node:fs'
 import { basename, join } from 'node:path'
 import { describe, expect, it } from 'vitest'
-import { readAlertmanager } from '../../../src/cli/read-alertmanager.ts'
-import { renderCheck } from '../../../src/cli/render/alertmanager.ts'
-import { painter } from '../../../src/cli/text/paint.ts'
+import { parseAlertmanagerYaml } from '../../../src/cli/read-alertmanager.ts'
+import { renderAlertmanagerReport } from '../../../src/cli/render/alertmanager.ts'
+import { createPainter } from '../../../src/cli/text/paint.ts'
 import { checkAlertmanager } from '../../../src/clients/alertmanager/check.ts'
 import { FINDING_CODES } from '../../../src/clients/alertmanager/finding.ts'
-import { relayReceiverSnippet } from '../../../src/clients/alertmanager/receiver-text.ts'
+import { formatRelayReceiverYaml } from '../../../src/clients/alertmanager/receiver-snippet.ts'
 
 /**
  * Each `CASE.yml` is checked, and the output is compared with `CASE.txt`. The lines `# relay-a: URL`, `# relay-b: URL`
@@ -20,13 +20,13 @@ const cases = readdirSync(folder)
 function answer(text: string): string {
   const option = (name: string) => new RegExp(`^# ${name}: (.*)$`, 'm').exec(text)?.[1]
   const [a, b, deadMan = 'Watchdog'] = [option('relay-a'), option('relay-b'), option('dead-man')]
-  const read = readAlertmanager(text, 'alertmanager.yml')
+  const read = parseAlertmanagerYaml(text, 'alertmanager.yml')
   if (!read.ok) return `unreadable\n${read.sentence}\n`
   const relays = [a, b].filter((relay) => relay !== undefined)
   const { findings, deadMan: watched, critical } = checkAlertmanager(read.source, { deadMan, relays })
-  const receiver = relays.length === 0 ? {} : { receiver: relayReceiverSnippet({ a, b }, deadMan) }
+  const receiver = relays.length === 0 ? {} : { receiver: formatRelayReceiverYaml({ a, b }, deadMan) }
   const checked = { file: 'alertmanager.yml', findings, deadMan: watched, critical, ...receiver }
-  return `${renderCheck(checked, deadMan, { paint: painter(false), columns: 0 })}\n`
+  return `${renderAlertmanagerReport(checked, deadMan, { paint: createPainter(false), columns: 0 })}\n`
 }
 
 describe('golden configurations of Alertmanager', () => {

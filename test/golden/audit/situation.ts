@@ -3,14 +3,14 @@ import type { AlertingPath, AuditedEndpoint, AuditedGuest, AuditInput } from '..
 import { buildClusterModel } from '../../../src/core/cluster/model.ts'
 import {
   buildClusterViews,
-  config,
+  buildGuestConfig,
   guest,
   lrm,
   NOW,
   type TestClusterSpec,
 } from '../../../src/core/cluster/testing/lab.ts'
 import type { HaStatus } from '../../../src/core/cluster/types.ts'
-import type { Row } from '../../../src/core/loose.ts'
+import type { Row } from '../../../src/core/lenient-parse.ts'
 import type { NodeWatchdogFacts } from '../../../src/core/node-watchdog/inspection.ts'
 import { nodeFactsFixture } from '../../../src/core/node-watchdog/testing/observations.ts'
 import { readGuestNeeds } from '../../../src/core/placement/guest-needs.ts'
@@ -50,7 +50,7 @@ export function inputOf(situation: Situation): AuditInput {
   const rows = Object.entries(guests).map(([vmid, { node }]) => guest(Number(vmid), node))
   const configs = Object.entries(guests).map(([vmid, { address, config: given = {} }]) => [
     `qemu/${vmid}`,
-    config({ addresses: [address], startNeeds: readGuestNeeds(given) }),
+    buildGuestConfig({ addresses: [address], startNeeds: readGuestNeeds(given) }),
   ])
   const lrms = nodes.map((node) =>
     active.includes(node) ? { ...lrm(node, 'active'), watchdog: 'active' as const } : lrm(node),
@@ -122,7 +122,7 @@ function factsOf(
     ...(online === undefined ? {} : { online }),
     ...(local === undefined ? {} : { lrm: local }),
     ...(lines === null
-      ? { journalTrouble: `The journal of ${name} may not be read: it needs Sys.Syslog on /nodes/${name}.` }
+      ? { journalError: `The journal of ${name} may not be read: it needs Sys.Syslog on /nodes/${name}.` }
       : { journal: parseWatchdogMuxJournal(name, lines ?? [START(name)]) }),
     ...(within === undefined || within === null
       ? {}

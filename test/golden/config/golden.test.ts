@@ -4,7 +4,7 @@ import { describe, expect, it } from 'vitest'
 import { REGISTRIES } from '../../../src/app/registry.ts'
 import { loadConfiguration } from '../../../src/config/load.ts'
 import { formatProblems } from '../../../src/config/problem.ts'
-import { risks } from '../../../src/config/risks/risks.ts'
+import { findConfigurationRisks } from '../../../src/config/risks/risks.ts'
 import { showConfiguration } from '../../../src/config/show.ts'
 
 /**
@@ -32,7 +32,7 @@ function answer(text: string): string {
   const loaded = loadConfiguration(source, REGISTRIES)
   if (!loaded.ok) return `refused\n${formatProblems(loaded.problems)}\n`
   const warned = loaded.warnings.map(({ code, sentence }) => `warning ${code}: ${sentence}\n`)
-  const risky = risks(loaded.configuration, SURROUNDINGS).map(
+  const risky = findConfigurationRisks(loaded.configuration, SURROUNDINGS).map(
     ({ code, sentence, remedy }) => `risk ${code}: ${sentence}\n  ${remedy}\n`,
   )
   // The state directory is absolute, so a relative one would put the path of the checkout into the output.

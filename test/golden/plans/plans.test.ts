@@ -1,11 +1,11 @@
 import { existsSync, readdirSync, readFileSync, writeFileSync } from 'node:fs'
 import { fileURLToPath } from 'node:url'
 import { describe, expect, it } from 'vitest'
-import { parseSituation } from '../../../src/api/situation.ts'
+import { parseStateSnapshot } from '../../../src/api/state-snapshot.ts'
 import { renderPlan } from '../../../src/cli/render/plan.ts'
-import { painter } from '../../../src/cli/text/paint.ts'
+import { createPainter } from '../../../src/cli/text/paint.ts'
 import { previewNextDecision } from '../../../src/core/plan/plan.ts'
-import { situationOf, toExportedSituation } from '../../../src/core/plan/situation.ts'
+import { createStateSnapshot, toExportedSituation } from '../../../src/core/plan/snapshot.ts'
 import { EMPTY_SNAPSHOT } from '../../../src/core/state/initial.ts'
 import { toStoredState } from '../../../src/core/state/stored-names.ts'
 import { NOON, SITUATIONS } from './situations.ts'
@@ -31,9 +31,9 @@ describe('plans', () => {
       // The state may have gained collections too. Those that the file lacks are empty.
       const filled = { ...stored, state: { ...toStoredState(EMPTY_SNAPSHOT), ...stored.state } }
       expect({ ...built, state: { ...built.state, policy: stored.state.policy } }).toEqual(filled)
-      const parsed = parseSituation(JSON.parse(readFileSync(file, 'utf8')))
+      const parsed = parseStateSnapshot(JSON.parse(readFileSync(file, 'utf8')))
       if (!parsed.ok) throw new TypeError(parsed.sentences.join('; '))
-      const text = `${renderPlan(previewNextDecision(parsed.situation), { paint: painter(false), columns: 110 })}\n`
+      const text = `${renderPlan(previewNextDecision(parsed.snapshot), { paint: createPainter(false), columns: 110 })}\n`
       if (update) writeFileSync(expected, text)
       expect(text).toBe(readFileSync(expected, 'utf8'))
     })
@@ -47,14 +47,14 @@ describe('plans', () => {
   })
 
   it('a file that is not a valid situation is refused with the location of the error', () => {
-    expect(parseSituation({ format: 'something else' })).toMatchObject({ ok: false })
-    const damaged = { ...situationOf(SITUATIONS['dead-host'] as never, NOON), state: { policy: {} } }
-    const parsed = parseSituation(JSON.parse(JSON.stringify(damaged)))
+    expect(parseStateSnapshot({ format: 'something else' })).toMatchObject({ ok: false })
+    const damaged = { ...createStateSnapshot(SITUATIONS['dead-host'] as never, NOON), state: { policy: {} } }
+    const parsed = parseStateSnapshot(JSON.parse(JSON.stringify(damaged)))
     expect(parsed.ok ? [] : parsed.sentences.join('\n')).toContain('state.policy.mode')
   })
 
   it('planning does not modify the situation, so it gives the same plan twice', () => {
-    const situation = situationOf(SITUATIONS['dead-host'] as never, NOON)
+    const situation = createStateSnapshot(SITUATIONS['dead-host'] as never, NOON)
     expect(previewNextDecision(situation)).toEqual(previewNextDecision(situation))
   })
 })

@@ -1,5 +1,5 @@
 import { afterAll, beforeAll, beforeEach, describe, expect, test } from 'vitest'
-import { nodeReports } from '../../../src/core/cluster/node-reports.ts'
+import { parseNodeReports } from '../../../src/core/cluster/node-reports.ts'
 import { NAME, noHost, PveHost } from './pve-host.ts'
 import { TrueNas } from './truenas.ts'
 
@@ -42,7 +42,7 @@ describe.skipIf(noHost)('the boot gate under systemd', () => {
     const log = await boot({ GATE_STORAGES: 'nas elsewhere', GATE_PORTS: `127.0.0.1:${nas.port}` })
     expect(log).toContain('nas reachable (storage active) after 1 attempt\n')
     expect(log).toContain('reachable (port open)')
-    expect(nodeReports('pve1', log.split('\n'))).toEqual([])
+    expect(parseNodeReports('pve1', log.split('\n'))).toEqual([])
     expect(await node.gauges()).toMatch(/boot_gate_timed_out 0\n[\s\S]*boot_gate_attempts 1\n/)
   })
 
@@ -79,7 +79,7 @@ describe.skipIf(noHost)('the boot gate under systemd', () => {
       GATE_STORAGES: 'nas nas-2 typo',
       GATE_PORTS: '127.0.0.1:2049 [::1]:3260',
     })
-    const [report] = nodeReports('pve1', log.split('\n'))
+    const [report] = parseNodeReports('pve1', log.split('\n'))
     expect(report?.code).toBe('boot-gate-timed-out')
     expect(report?.sentence.replace(/\d+ s/, 'N s')).toBe(
       'On pve1, the boot gate gave up after N s, starting the guests anyway; not ready: 127.0.0.1:2049 (no connection), [::1]:3260 (no connection), nas (storage inactive), typo (no such storage).',
@@ -106,7 +106,7 @@ describe.skipIf(noHost)('the boot gate under systemd', () => {
     [{ GATE_TIMEOUT: '5m' }, 'GATE_TIMEOUT must be a whole number from 1 to 3600'],
     [{ GATE_STORAGE: 'nas' }, 'there is no setting GATE_STORAGE'],
   ])('with bad settings %j the guests start, with an alarm', async (settings, words) => {
-    expect(nodeReports('pve1', (await boot(settings)).split('\n'))[0]?.sentence).toContain(words)
+    expect(parseNodeReports('pve1', (await boot(settings)).split('\n'))[0]?.sentence).toContain(words)
   })
 
   test.each(['stop', 'kill --kill-who=main -s KILL'])(

@@ -4,7 +4,7 @@ import { beforeAll, describe, expect, test } from 'vitest'
 import { loadConfiguration } from '../../../src/app/configuration/load.ts'
 import { ManagedNode } from '../../../src/app/node-package/managed-node.ts'
 import { nodesCommand } from '../../../src/cli/commands/nodes.ts'
-import { processTerminal } from '../../../src/cli/terminal.ts'
+import { createProcessTerminal } from '../../../src/cli/terminal.ts'
 import { NAME, noHost, PveHost } from './pve-host.ts'
 
 describe.skipIf(noHost)('`nodes` over real SSH', () => {
@@ -36,7 +36,14 @@ describe.skipIf(noHost)('`nodes` over real SSH', () => {
     const print = (text: string) => {
       ended.text += `${text}\n`
     }
-    const terminal = { ...processTerminal({}), out: print, err: print, canAsk: false, colour: false, columns: () => 0 }
+    const terminal = {
+      ...createProcessTerminal({}),
+      out: print,
+      err: print,
+      canPrompt: false,
+      colour: false,
+      columns: () => 0,
+    }
     const config = configuration(more, user)
     const command = nodesCommand({
       terminal,

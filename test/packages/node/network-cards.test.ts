@@ -2,8 +2,8 @@ import { execFile, spawnSync } from 'node:child_process'
 import { dirname, join } from 'node:path'
 import { promisify } from 'node:util'
 import { describe, test } from 'vitest'
-import { NODE_FILES } from '../../../src/clients/ssh/node-files.ts'
-import { nodeReports } from '../../../src/core/cluster/node-reports.ts'
+import { NODE_FILES_DIR } from '../../../src/clients/ssh/node-files.ts'
+import { parseNodeReports } from '../../../src/core/cluster/node-reports.ts'
 import { missingPeers, peerPath } from '../../peers/find-peer.ts'
 
 const NAMESPACES = ['--net', '--mount', '--pid', '--fork', '--kill-child', '--mount-proc']
@@ -51,12 +51,12 @@ echo 'e1000e 0000:00:1f.1 eno1: Detected Hardware Unit Hang:' >kernel
 async function onNode(commands: string): Promise<string> {
   const env = { PATH: `${dirname(peerPath('ping'))}:${dirname(peerPath('ip'))}:/usr/sbin:/usr/bin:/sbin:/bin` }
   const script = `exec 2>&1\n${NODE}${commands}\ntrue`
-  const args = [...NAMESPACES, 'sh', '-c', script, 'sh', join(NODE_FILES, 'lib')]
+  const args = [...NAMESPACES, 'sh', '-c', script, 'sh', join(NODE_FILES_DIR, 'lib')]
   return (await promisify(execFile)('unshare', args, { env })).stdout
 }
 
 const reportsIn = (output: string) =>
-  nodeReports(
+  parseNodeReports(
     'pve1',
     output.split('\n').map((line) => `Nov 20 19:30:00 pve1 proxmox-watchdog-node[9]: ${line}`),
   ).map(({ code }) => code)

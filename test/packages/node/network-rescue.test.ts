@@ -1,5 +1,5 @@
 import { beforeAll, beforeEach, describe, expect, test } from 'vitest'
-import { nodeReports } from '../../../src/core/cluster/node-reports.ts'
+import { parseNodeReports } from '../../../src/core/cluster/node-reports.ts'
 import { NAME, noHost, PveHost } from './pve-host.ts'
 
 /** The last line is the default of Proxmox's build of ifupdown2; this one is Debian's. */
@@ -84,7 +84,7 @@ describe.skipIf(noHost)('the network rescue with real ifupdown2', () => {
       /default via 192.0.2.1 dev vmbr0[\s\S]*default via 2001:db8::1/,
     )
     expect(await reloads()).toBe('')
-    expect(nodeReports('pve1', (await node.journal()).split('\n'))).toEqual([
+    expect(parseNodeReports('pve1', (await node.journal()).split('\n'))).toEqual([
       {
         code: 'network-rescued',
         sentence: expect.stringMatching(/restored 192.0.2.2.* by adding what was missing \(rescue 1 on this node\)/),
@@ -146,7 +146,9 @@ describe.skipIf(noHost)('the network rescue with real ifupdown2', () => {
 
   test('a rescue that does not help raises one alarm, and stops reloading after 3 failures', async () => {
     await node.must(`rm /run/dhcp-server; ${LOSE_LEASE}; systemctl start ${NAME}-rescue`)
-    expect(nodeReports('pve1', (await node.journal()).split('\n'))).toMatchObject([{ code: 'network-rescue-failed' }])
+    expect(parseNodeReports('pve1', (await node.journal()).split('\n'))).toMatchObject([
+      { code: 'network-rescue-failed' },
+    ])
     expect(await rescue(`rm ${RUN}/rescued-at; echo 3 >${RUN}/rescue-failures`)).toMatch(
       /still cannot .* not run again/,
     )

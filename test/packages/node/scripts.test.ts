@@ -3,15 +3,15 @@ import { globSync, mkdirSync, mkdtempSync, rmSync, writeFileSync } from 'node:fs
 import { tmpdir } from 'node:os'
 import { dirname, join } from 'node:path'
 import { describe, expect, onTestFinished, test } from 'vitest'
-import { NODE_FILES, nodeFile } from '../../../src/clients/ssh/node-files.ts'
+import { NODE_FILES_DIR, readNodeFile } from '../../../src/clients/ssh/node-files.ts'
 import { peer } from '../../peers/find-peer.ts'
 
 test('shellcheck finds nothing in any script of the package for nodes', ({ skip }) => {
   const shellcheck = peer('shellcheck')
   if ('missing' in shellcheck) return skip(shellcheck.missing)
-  const cwd = NODE_FILES
+  const cwd = NODE_FILES_DIR
   for (const name of globSync('*.sh', { cwd: join(cwd, 'lib') })) {
-    expect(nodeFile('proxmox-watchdog-node')).toContain(`. "$LIB/${name}"`)
+    expect(readNodeFile('proxmox-watchdog-node')).toContain(`. "$LIB/${name}"`)
   }
   const args = ['--external-sources', '--check-sourced', 'proxmox-watchdog-node', ...globSync('debian/p*', { cwd })]
   expect(spawnSync(shellcheck.path, args, { cwd, encoding: 'utf8' })).toMatchObject({ stdout: '', status: 0 })
@@ -57,7 +57,7 @@ ${[NEW, MIDDLE, OLD].map((kernel) => entry('\t', `Linux ${kernel}`, `gnulinux-${
       mkdirSync(dirname(join(root, path)), { recursive: true })
       writeFileSync(join(root, path), text)
     }
-    const script = `${nodeFile('lib/next-kernel.sh')}next_kernel "$1"`
+    const script = `${readNodeFile('lib/next-kernel.sh')}next_kernel "$1"`
     expect(execFileSync('sh', ['-euc', script, 'sh', root], { encoding: 'utf8' })).toBe(`${expected}\n`)
   })
 })

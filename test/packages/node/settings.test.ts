@@ -1,7 +1,7 @@
 import { spawnSync } from 'node:child_process'
 import { join } from 'node:path'
 import { expect, test } from 'vitest'
-import { NODE_FILES, nodeFile } from '../../../src/clients/ssh/node-files.ts'
+import { NODE_FILES_DIR, readNodeFile } from '../../../src/clients/ssh/node-files.ts'
 import { folderWith } from '../../images/strict-registry.ts'
 
 /** Returns the value of `key` as the node reads it from this file, or its refusal. */
@@ -9,11 +9,14 @@ function read(text: string | Buffer, key: string): string {
   const script = `set -u; export LC_ALL=C; NAME=node LIB=$1; . "$LIB/settings.sh"; SETTINGS=settings
     check_settings 2>&1 || exit; read_settings; printf %s "$${key}"`
   const cwd = folderWith({ settings: text })
-  const { status, stdout } = spawnSync('sh', ['-c', script, 'sh', join(NODE_FILES, 'lib')], { cwd, encoding: 'utf8' })
+  const { status, stdout } = spawnSync('sh', ['-c', script, 'sh', join(NODE_FILES_DIR, 'lib')], {
+    cwd,
+    encoding: 'utf8',
+  })
   return status === 0 ? stdout : `refused: ${stdout}`
 }
 
-const SHIPPED = nodeFile('lib/defaults')
+const SHIPPED = readNodeFile('lib/defaults')
 
 test.each([
   ['RESCUE_IGNORE=vmbr1\r\n', 'RESCUE_IGNORE', 'vmbr1'],

@@ -4,7 +4,7 @@ import { mkdtempSync, rmSync } from 'node:fs'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { expect, test } from 'vitest'
-import { nodeFile } from '../../../src/clients/ssh/node-files.ts'
+import { readNodeFile } from '../../../src/clients/ssh/node-files.ts'
 import { classifyReboot } from '../../../src/core/reboots/classify.ts'
 import { bootLinux, KERNEL_OPTIONS, makeInitramfs, missingQemu } from '../../peers/qemu.ts'
 
@@ -58,7 +58,7 @@ test('the panic of a real kernel arrives by netconsole over a bridge, and pstore
       'ramoops',
       'reed_solomon',
     ],
-    files: { '/witnesses.sh': nodeFile('lib/records.sh') + nodeFile('lib/witnesses.sh') },
+    files: { '/witnesses.sh': readNodeFile('lib/records.sh') + readNodeFile('lib/witnesses.sh') },
   })
   const network = ['-netdev', 'user,id=lan,ipv6=off,ipv4=on', '-device', 'e1000,netdev=lan,romfile=']
   const machine = bootLinux(initramfs, [...network, '-append', `${KERNEL_OPTIONS} panic=1 ${RAMOOPS}`])

@@ -48,7 +48,11 @@ describe.skipIf(reason)('boot loaders in QEMU', { timeout: 3_600_000 }, () => {
 
   test('grub-on-lvm: no trial is offered, because GRUB would boot the one-shot entry again and again', async () => {
     const { machine, boot } = await install('grub-on-lvm')
-    expect(await boot()).toMatchObject({ loader: 'grub', nextKernel: NEW, noOneShot: 'GRUB cannot write to LVM' })
+    expect(await boot()).toMatchObject({
+      loader: 'grub',
+      nextKernel: NEW,
+      oneShotUnsupportedReason: 'GRUB cannot write to LVM',
+    })
     expect(await runScript(machine.ssh, 'pve1', "grub-reboot '1>1' && sync", EMULATED)).toMatchObject({ ok: true })
     expect([await machine.cycle('hangs'), await machine.cycle('hangs')]).toEqual([OLD, OLD])
   })

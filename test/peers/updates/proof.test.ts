@@ -35,14 +35,14 @@ describe.skipIf(cannotBootProxmox)('a real Debian whose recovery is tested', () 
     const address = '192.0.2.1'
     await sh(`printf '#!/bin/sh\\necho "4: vmbr0    inet ${address}/24 scope global vmbr0"\\n' >/usr/local/sbin/ip
       chmod +x /usr/local/sbin/ip`)
-    expect((await pve.facts()).serves).toBeUndefined()
+    expect((await pve.facts()).servedStorages).toBeUndefined()
     await sh(`mkdir -p /etc/pve; echo '${address} own-nas' >>/etc/hosts
       printf '%s\\n\\t%s\\n\\n' 'dir: local' 'path /var/lib/vz' 'nfs: by-address' 'server ${address}' \\
         'cifs: by-name' 'server own-nas' 'iscsi: by-portal' 'portal ${address}:3260' 'nfs: other' 'server 192.0.2.9' \\
         'nfs: each-its-own' 'server 127.0.0.1' >/etc/pve/storage.cfg
       printf 'nfs: off\\n\\tserver ${address}\\n\\tdisable\\n' >>/etc/pve/storage.cfg`)
     expect(await pve.facts()).toMatchObject({
-      serves: ['by-address', 'by-portal', 'by-name'],
+      servedStorages: ['by-address', 'by-portal', 'by-name'],
       storageServers: { other: ['192.0.2.9'] },
     })
   })

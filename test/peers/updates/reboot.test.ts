@@ -1,7 +1,7 @@
 import { execFileSync, spawnSync } from 'node:child_process'
 import { join } from 'node:path'
 import { afterAll, beforeAll, describe, expect, onTestFinished, test } from 'vitest'
-import { HOST_FUNCTIONS } from '../../../src/clients/ssh/updates/host-updater.ts'
+import { HOST_SHELL_FUNCTIONS } from '../../../src/clients/ssh/updates/host-updater.ts'
 import { missingPeers, peer } from '../find-peer.ts'
 import { missingQemu, startQemu } from '../qemu.ts'
 import { cannotBootProxmox, kernelPackage, kernelUpdate, NEW, OLD } from './proxmox-host.ts'
@@ -135,7 +135,7 @@ describe.skipIf(cannotBootProxmox)('a real Debian with a new kernel installed', 
     ['kernel/next-boot-pin', NEW, 'a kernel is pinned with --next-boot'],
   ])('there is no one-shot where %s is %s', async (file, content, why) => {
     await change(`echo ${content} >/etc/${file}`, `rm /etc/${file}`)
-    expect((await boot()).noOneShot).toBe(why)
+    expect((await boot()).oneShotUnsupportedReason).toBe(why)
     expect(await pve.act(TRY)).toContain(why)
   })
 
@@ -200,7 +200,7 @@ describe.skipIf(cannotBootProxmox)('a real Debian with a new kernel installed', 
 })
 
 test.skipIf(missingPeers('shellcheck'))('ShellCheck finds nothing in what is sent to a host', () => {
-  const { stdout, status } = spawnSync(pathOf('shellcheck'), ['-'], { input: HOST_FUNCTIONS, encoding: 'utf8' })
+  const { stdout, status } = spawnSync(pathOf('shellcheck'), ['-'], { input: HOST_SHELL_FUNCTIONS, encoding: 'utf8' })
   expect({ stdout, status }).toEqual({ stdout: '', status: 0 })
 })
 

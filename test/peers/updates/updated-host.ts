@@ -3,7 +3,7 @@ import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { expect } from 'vitest'
 import type { SshSettings } from '../../../src/clients/ssh/settings.ts'
-import { createHostUpdater, type UpdaterParts } from '../../../src/clients/ssh/updates/host-updater.ts'
+import { createHostUpdater, type HostUpdaterDeps } from '../../../src/clients/ssh/updates/host-updater.ts'
 import type { HostAction, HostFacts, PendingUpgrade } from '../../../src/core/state/features/update-host.ts'
 import { type DebianHost, makeKey } from '../debian-host.ts'
 import { PackageRepository, type TestPackage } from '../package-repository.ts'
@@ -29,7 +29,7 @@ export class UpdatedHost {
     rmSync(this.folder, { recursive: true })
   }
 
-  updater(settings: Partial<SshSettings> = {}, parts: UpdaterParts = {}) {
+  updater(settings: Partial<SshSettings> = {}, parts: HostUpdaterDeps = {}) {
     const { address, port } = this.host
     const files = { keyFile: this.#keyFile, knownHostsFile: join(this.folder, 'known_hosts') }
     return createHostUpdater('lab', { user: 'root', port, addresses: { pve1: address }, ...files, ...settings }, parts)

@@ -29,8 +29,8 @@ describe.skipIf(reason)('the ipmi driver', () => {
 
   test.for(['unused', 'limited', 'ignored'] as const)(
     'a BMC whose suite 3 is %s is read with 17',
-    async (otherSuite) => {
-      const device = await open({ cipher: 17, otherSuite }, { timeout: '13s' })
+    async (cipherMismatchBehavior) => {
+      const device = await open({ cipher: 17, cipherMismatchBehavior }, { timeout: '13s' })
       expect(await device.identify(never)).toMatchObject({ value: { transport: 'IPMI 2.0 with cipher suite 17' } })
     },
   )
@@ -42,7 +42,7 @@ describe.skipIf(reason)('the ipmi driver', () => {
     writeFileSync(agent, `#!/bin/sh\nsleep 2\nexec '${import.meta.dirname}/../ipmi-agent.sh'\n`, { mode: 0o755 })
     const device = await open({}, { agent })
     await device.identify(never)
-    expect(await device.turnOff('', never, 0)).toMatchObject({ error: { code: 'timeout', mayHaveLanded: false } })
+    expect(await device.turnOff('', never, 0)).toMatchObject({ error: { code: 'timeout', mayHaveTakenEffect: false } })
     expect(await device.turnOff('', AbortSignal.timeout(1))).toMatchObject({ error: { code: 'aborted' } })
     expect(await device.read('', never)).toMatchObject({ value: { state: 'on' } })
     expect(await device.turnOff('', never, 1900)).toMatchObject({ value: { state: 'off' } })
@@ -57,7 +57,13 @@ describe.skipIf(reason)('the ipmi driver', () => {
     ['a busy BMC, which keeps its identity,', { guidStatus: 0xc0 }, {}, 'agent-failed', 'Node busy'],
     ['a user who may only read', { privilege: 2 }, {}, 'credentials-refused', 'privilege'],
     ['a cipher suite that is disabled', { cipher: 17 }, { cipher: 3 }, 'protocol-unsupported', 'set cipher'],
-    ['an unused suite', { cipher: 17, otherSuite: 'unused' }, { cipher: 3 }, 'protocol-unsupported', 'set cipher'],
+    [
+      'an unused suite',
+      { cipher: 17, cipherMismatchBehavior: 'unused' },
+      { cipher: 3 },
+      'protocol-unsupported',
+      'set cipher',
+    ],
     ['a password that is too long', {}, { password: { env: 'LONG_IPMI_PASSWORD' } }, 'credentials-refused', '20 bytes'],
     ['a missing ipmitool', {}, { ipmitool: '/nonexistent' }, 'agent-failed', 'package ipmitool'],
     ['a missing agent', {}, { agent: '/nonexistent' }, 'agent-failed', 'fence-agents'],

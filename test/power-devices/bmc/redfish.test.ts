@@ -9,7 +9,7 @@ import { LOGIN, SECRET } from '../subjects.ts'
 
 const never = new AbortController().signal
 const failure = (code: string, words: string) => ({
-  error: { code, mayHaveLanded: false, sentence: expect.stringContaining(words) },
+  error: { code, mayHaveTakenEffect: false, sentence: expect.stringContaining(words) },
 })
 
 async function open(traits: Partial<RedfishServer> = {}, more: object = {}) {
@@ -115,7 +115,7 @@ test('a refused password is not sent again at every check', async () => {
 test('a BMC that hangs up on a command can be read afterwards', async () => {
   const { server, device, turnOff } = await open()
   server.plan({ kind: 'lose-answer', count: 1 })
-  expect(await turnOff()).toMatchObject({ error: { mayHaveLanded: true } })
+  expect(await turnOff()).toMatchObject({ error: { mayHaveTakenEffect: true } })
   expect(await device.read('', never)).toMatchObject({ value: { state: 'off' } })
 })
 

@@ -3,12 +3,12 @@ import { KasaDevice } from '../../../src/drivers/power/kasa/device.ts'
 import { schema } from '../../../src/drivers/power/kasa/driver.ts'
 import { realRuntime } from '../../../src/drivers/power/kasa/runtime.ts'
 import { LAB_CREDENTIALS, type LabOptions, startLab } from '../../../src/lab/servers/index.ts'
-import { claimNetwork, FREE_PORTS } from '../../../src/lab/testing/network.ts'
+import { FREE_PORTS, reserveSubnet } from '../../../src/lab/testing/network.ts'
 import { homeLab } from '../../../src/lab/world/index.ts'
 
 export const never = new AbortController().signal
 const PATIENCE_MS = 60_000
-const network = await claimNetwork()
+const network = await reserveSubnet()
 
 /**
  * Connects the driver to a P316M of the lab, unless `options` override that. The driver never sleeps, and reads the

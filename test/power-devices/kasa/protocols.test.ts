@@ -7,7 +7,7 @@ const OFF = { value: { state: 'off' } }
 const ON = { value: { state: 'on' } }
 const WAY_OUT = 'Third-Party Compatibility'
 const failure = (code: string, words: string) => ({
-  error: { code, mayHaveLanded: false, sentence: expect.stringContaining(words) },
+  error: { code, mayHaveTakenEffect: false, sentence: expect.stringContaining(words) },
 })
 
 describe.each(TRANSPORTS)('SMART over %s', (transport) => {
@@ -52,7 +52,7 @@ describe.each(TRANSPORTS)('SMART over %s', (transport) => {
       expect(await turnOff('2'), garbage).toMatchObject(OFF)
     }
     strip.plan({ kind: 'error-answer', count: 1, errCode: -1301, errMsg: '' })
-    strip.set({ sessionDiesAfterOneRequest: true })
+    strip.set({ dropsSessionAfterRequest: true })
     expect(await device.turnOn('2', never)).toMatchObject(ON)
   })
 
@@ -152,9 +152,9 @@ describe('firmware updates', () => {
     { encryption: 'chacha20_poly1305' },
     { iterations: 2e9 },
     { extra_crypt: { type: 'password_shadow', params: { passwd_id: 5 } } },
-  ])('TPAP with %j is reported with a workaround, and uses up no login attempt', async (tpapAnswers) => {
+  ])('TPAP with %j is reported with a workaround, and uses up no login attempt', async (tpapResponseOverrides) => {
     const { strip, device } = await kasaBench({ transport: 'tpap' })
-    strip.set({ tpapAnswers })
+    strip.set({ tpapResponseOverrides })
     expect(await device.identify(never)).toMatchObject(failure('protocol-unsupported', WAY_OUT))
     expect(strip.failedLogins()).toBe(0)
   })
@@ -165,8 +165,8 @@ describe('logins', () => {
     const credentials = { ...LAB_CREDENTIALS, username: 'Lab@EXAMPLE.com' }
     const { strip, device } = await kasaBench({ kasaModel: 'HS300', credentials })
     expect(await device.identify(never)).toMatchObject({ ok: true })
-    expect(strip.exchangeTimes()).toHaveLength(3)
-    strip.set({ tpapUsesName: true })
+    expect(strip.getRequestStartTimes()).toHaveLength(3)
+    strip.set({ tpapPasscodeIncludesUsername: true })
     await strip.setTransport('tpap')
     expect(await device.identify(never)).toMatchObject({ value: { transport: 'tpap' } })
   })
@@ -193,7 +193,7 @@ describe('logins', () => {
 
   test('a TPAP device that cannot prove the password is not used', async () => {
     const { strip, turnOff } = await kasaBench({ transport: 'tpap' })
-    strip.set({ tpapAnswers: { dev_confirm: Buffer.alloc(32).toString('base64') } })
+    strip.set({ tpapResponseOverrides: { dev_confirm: Buffer.alloc(32).toString('base64') } })
     expect(await turnOff('0')).toMatchObject(failure('credentials-refused', 'failed to prove'))
   })
 

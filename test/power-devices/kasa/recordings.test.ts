@@ -6,7 +6,7 @@ import { join } from 'node:path'
 import { promisify } from 'node:util'
 import { describe, expect, onTestFinished, test } from 'vitest'
 import { parseV2Response } from '../../../src/drivers/power/kasa/broadcast.ts'
-import { connect, useDeviceFixture } from '../../../src/drivers/power/kasa/testing/device-bench.ts'
+import { connect, useDeviceFixture } from '../../../src/drivers/power/kasa/testing/device-fixture.ts'
 import { LAB_CREDENTIALS } from '../../../src/lab/servers/index.ts'
 import { TestKlapClient } from '../../../src/lab/servers/kasa/test-client.ts'
 import { kasaBench, never } from './bench.ts'
@@ -139,7 +139,7 @@ test.skipIf(!KASA_PYTHON).for([
   ['klap-v2', 'KLAP', {}],
   ['aes', 'AES', {}],
   ['tpap', 'TPAP', {}],
-  ['tpap', 'TPAP', { tpapUsesName: true }],
+  ['tpap', 'TPAP', { tpapPasscodeIncludesUsername: true }],
 ] as const)('python-kasa in KASA_PYTHON switches the emulator over %s', async ([transport, encryption, faults]) => {
   const { strip, outletsOff } = await kasaBench({ transport })
   strip.set(faults)

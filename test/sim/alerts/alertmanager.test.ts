@@ -1,7 +1,7 @@
 import { describe, expect, test } from 'vitest'
 import type { InboxItem } from '../../../src/core/alert-catalog/types.ts'
 import { AlertmanagerNotifier } from '../../../src/drivers/channels/alertmanager/notifier.ts'
-import { AlertBench, BenchClock, type BenchOptions } from '../../../src/engine/testing/alert-bench.ts'
+import { AlertHarness, type AlertHarnessOptions, SkewableClock } from '../../../src/engine/testing/alert-harness.ts'
 import { alertUpdate, channelPolicy, HOUR, MINUTE, receiverPolicy } from '../../../src/engine/testing/alert-samples.ts'
 import { MemoryAlertStore } from '../../../src/engine/testing/alert-store.ts'
 import type { HttpCall, HttpFailure, HttpResponse } from '../../../src/io/http-client/call.ts'
@@ -17,9 +17,9 @@ class Server {
   hangs = false
   clockErrorMs = 0
   calls = 0
-  readonly #clock: BenchClock
+  readonly #clock: SkewableClock
 
-  constructor(clock: BenchClock) {
+  constructor(clock: SkewableClock) {
     this.#clock = clock
     this.manners = new AlertmanagerEmulator(() => clock.now().wallMs + this.clockErrorMs)
   }
@@ -56,18 +56,18 @@ class Server {
 
 /** A watchdog whose only channel has two unclustered Alertmanagers. */
 class Site {
-  readonly clock: BenchClock
+  readonly clock: SkewableClock
   readonly store: MemoryAlertStore
   readonly servers: readonly [Server, Server]
-  readonly #options: BenchOptions
-  bench: AlertBench | undefined
+  readonly #options: AlertHarnessOptions
+  bench: AlertHarness | undefined
 
   /** `before` is an earlier site whose state this one continues with. */
-  constructor(policy: BenchOptions['policy'] = {}, before?: Site) {
-    this.clock = before?.clock ?? new BenchClock()
+  constructor(policy: AlertHarnessOptions['policy'] = {}, before?: Site) {
+    this.clock = before?.clock ?? new SkewableClock()
     this.store = before?.store ?? new MemoryAlertStore()
     this.servers = [new Server(this.clock), new Server(this.clock)]
-    const channels = [channelPolicy('am', { loops: true })]
+    const channels = [channelPolicy('am', { loopsBack: true })]
     this.#options = { policy: { channels, receivers: [receiverPolicy('all', { chain: [['am']] })], ...policy } }
   }
 
@@ -82,7 +82,7 @@ class Site {
       },
     )
     const { clock, store } = this
-    this.bench = await new AlertBench({ ...this.#options, clock, store, channels: [notifier] }).start()
+    this.bench = await new AlertHarness({ ...this.#options, clock, store, channels: [notifier] }).start()
     return this
   }
 
@@ -207,7 +207,7 @@ describe('the receivers of an Alertmanager', () => {
     await site.pass(90_000)
     expect(site.servers[1].manners.alerts.size).toBe(20)
     expect(site.bench?.path.status().channels[0]?.servers?.[1]).toEqual({ name: 'b:9093' })
-    expect(site.bench?.logged.filter((line) => line.includes('b:9093'))).toHaveLength(2)
+    expect(site.bench?.logMessages.filter((line) => line.includes('b:9093'))).toHaveLength(2)
     expect(site.clock.now().wallMs - begunMs).toBeLessThan(3 * MINUTE)
     await site.stop()
   })

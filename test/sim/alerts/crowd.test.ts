@@ -4,7 +4,7 @@ import { AlertPath } from '../../../src/engine/alerting/alert-path.ts'
 import { alertPolicy, alertUpdate, channelPolicy, receiverPolicy } from '../../../src/engine/testing/alert-samples.ts'
 import type { AlertStore } from '../../../src/ports/alert-store.ts'
 import type { Notifier, SendOutcome } from '../../../src/ports/notifier.ts'
-import { alertsInMemory } from '../../../src/store/alerts/samples.ts'
+import { openInMemoryAlertStore } from '../../../src/store/alerts/samples.ts'
 import { MINUTE } from './site.ts'
 import { ProcessClock, VirtualTime } from './virtual-time.ts'
 
@@ -30,7 +30,7 @@ class CountingChannel implements Notifier {
 
   async send({ message }: { readonly message: Message }): Promise<SendOutcome> {
     if (this.dead) {
-      return { ok: false, code: 'unreachable', sentence: 'it is down', advice: 'later', mayHaveArrived: false }
+      return { ok: false, code: 'unreachable', sentence: 'it is down', retryAdvice: 'later', mayHaveArrived: false }
     }
     this.timesMs.push(this.#nowMs())
     for (const { labels } of message.alerts) {
@@ -44,12 +44,12 @@ class CountingChannel implements Notifier {
 
 /** Returns a count that falls as the alerts that waited for their group are queued. */
 function heldBy(alerts: AlertStore): number {
-  const done = alerts.transact((rows) => rows.dueHeld(Number.MAX_SAFE_INTEGER, 1).map(({ id }) => id))
+  const done = alerts.transact((rows) => rows.dueHeldEvents(Number.MAX_SAFE_INTEGER, 1).map(({ id }) => id))
   return done.ok ? (done.value[0] ?? 0) : 0
 }
 
 test(`${ALERTS} alerts queued for a dead channel delay no other channel, and are each delivered once at its rate limit`, async () => {
-  const { database, alerts } = alertsInMemory()
+  const { database, alerts } = openInMemoryAlertStore()
   const time = new VirtualTime(() => alerts.inboxSize() + chat.timesMs.length + mail.timesMs.length + heldBy(alerts))
   const nowMs = () => time.monoMs
   const chat = new CountingChannel('chat', nowMs)

@@ -70,7 +70,7 @@ function happen(happening: Happening, site: Site, sources: Sources, downs: numbe
       return
     }
     case 'clock':
-      time.wallErrorMs += happening.byMin * MINUTE
+      time.wallClockOffsetMs += happening.byMin * MINUTE
       site.troubled()
       return
     case 'crash':

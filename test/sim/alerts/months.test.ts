@@ -1,7 +1,7 @@
 import fc from 'fast-check'
 import { expect, test } from 'vitest'
 import { MemoryAlertStore } from '../../../src/engine/testing/alert-store.ts'
-import { alertsInMemory, openAlertStore } from '../../../src/store/alerts/samples.ts'
+import { openAlertStore, openInMemoryAlertStore } from '../../../src/store/alerts/samples.ts'
 import { arbitraryMonth } from './arbitrary-month.ts'
 import { liveMonth } from './live-month.ts'
 
@@ -31,7 +31,7 @@ test(`the delivery guarantees hold in ${REAL_RUNS} random months with the real s
 }, async () => {
   await fc.assert(
     fc.asyncProperty(arbitraryMonth, async (month) => {
-      const { database } = alertsInMemory()
+      const { database } = openInMemoryAlertStore()
       const { wrong } = await liveMonth(month, () => openAlertStore(database).alerts)
       database.close()
       expect(wrong).toEqual([])

@@ -36,7 +36,7 @@ export class MoodyService {
 }
 
 const NEVER = new Promise<never>(() => undefined)
-const REFUSED = { ok: false, advice: 'later', mayHaveArrived: false } as const
+const REFUSED = { ok: false, retryAdvice: 'later', mayHaveArrived: false } as const
 
 /** One process's client for a service. */
 export class MoodyChannel implements Notifier {
@@ -83,7 +83,7 @@ export class MoodyChannel implements Notifier {
       case 'server-error':
         return { ...REFUSED, code: 'server-error', sentence: 'it answered 500' }
       case 'not-found':
-        return { ...REFUSED, code: 'not-found', advice: 'never', sentence: 'it answered 404' }
+        return { ...REFUSED, code: 'not-found', retryAdvice: 'never', sentence: 'it answered 404' }
       case 'hang':
         await new Promise<void>((resolve) => signal.addEventListener('abort', () => resolve(), { once: true }))
         return { ...REFUSED, code: 'aborted', sentence: 'it was given up', mayHaveArrived: true }
@@ -93,7 +93,7 @@ export class MoodyChannel implements Notifier {
       case 'plain-only':
         return request.plain
           ? this.#take(request)
-          : { ...REFUSED, code: 'rejected', advice: 'plain', sentence: 'it answered 400' }
+          : { ...REFUSED, code: 'rejected', retryAdvice: 'plain', sentence: 'it answered 400' }
       case 'part':
         return this.#takePart(request)
       case 'throws':
@@ -109,7 +109,8 @@ export class MoodyChannel implements Notifier {
 
   #takePart(request: SendRequest): SendOutcome {
     const done = Number(request.progress ?? 0)
-    if (request.edit !== undefined) return { ...REFUSED, code: 'not-found', advice: 'anew', sentence: 'it is gone' }
+    if (request.edit !== undefined)
+      return { ...REFUSED, code: 'not-found', retryAdvice: 'anew', sentence: 'it is gone' }
     if (done + 1 >= request.message.alerts.length) return this.#take(request)
     this.#report(request, request.message.alerts.slice(done, done + 1))
     return { ...REFUSED, code: 'timeout', sentence: 'it is slow', mayHaveArrived: true, progress: `${done + 1}` }

@@ -61,7 +61,7 @@ export class MortalStore implements AlertStore {
     return this.#store.inboxSize()
   }
 
-  oldestWaiting() {
-    return this.#store.oldestWaiting()
+  oldestPendingTimes() {
+    return this.#store.oldestPendingTimes()
   }
 }

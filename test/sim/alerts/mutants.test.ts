@@ -39,7 +39,7 @@ const MUTANTS: Record<string, Flaw> = {
     }
     return store
   },
-  'deliveries in flight are forgotten at a restart': rowsThat(() => ({ requeueSending: () => 0 })),
+  'deliveries in flight are forgotten at a restart': rowsThat(() => ({ requeueInFlightDeliveries: () => 0 })),
   'a channel is given a key again': rowsThat((rows) => ({
     insertDelivery: (delivery, events) =>
       rows.insertDelivery(
@@ -47,7 +47,7 @@ const MUTANTS: Record<string, Flaw> = {
         events.map((event) => ({ ...event, key: `${event.key}/${delivery.notification}` })),
       ),
   })),
-  'nothing is merged': rowsThat(() => ({ queuedAbout: () => [] })),
+  'nothing is merged': rowsThat(() => ({ queuedDeliveriesForIncidents: () => [] })),
   'held events are dropped': rowsThat((rows) => ({
     hold: (event) => {
       if (event.why !== 'quiet-hours') rows.hold(event)

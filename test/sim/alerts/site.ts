@@ -28,7 +28,7 @@ export class Site {
   full = false
   path: AlertPath | undefined
   life: Life | undefined
-  processes = 0
+  processCount = 0
   /** The channel that the configuration leaves out. */
   without = ''
   readonly #month: Month
@@ -51,8 +51,8 @@ export class Site {
     const life = new Life(onEnd)
     this.life = life
     this.troubled()
-    if (this.processes > 0) this.store = this.#open()
-    this.processes += 1
+    if (this.processCount > 0) this.store = this.#open()
+    this.processCount += 1
     this.path = new AlertPath({
       clock: new ProcessClock(this.time, () => life.alive),
       store: new MortalStore(

@@ -4,7 +4,7 @@ import {
   type AlertUpdate,
   type InboxItem,
 } from '../../../src/core/alert-catalog/types.ts'
-import { fingerprintOf } from '../../../src/core/alerts/fingerprint.ts'
+import { computeFingerprint } from '../../../src/core/alerts/fingerprint.ts'
 import type { Happening } from './month.ts'
 import { MINUTE, type Site } from './site.ts'
 
@@ -51,7 +51,7 @@ export class Sources {
         kind: 'alert',
         source,
         status,
-        fingerprint: fingerprintOf(labels),
+        fingerprint: computeFingerprint(labels),
         labels,
         annotations: { summary: `${name} of ${host} (${run.id})`, run: run.id },
         severity: loud,
@@ -89,7 +89,7 @@ export class Sources {
       kind: 'alert',
       source: 'proxmox',
       status: 'notice',
-      fingerprint: fingerprintOf(labels),
+      fingerprint: computeFingerprint(labels),
       labels,
       annotations: { summary: `${name} of ${host} (${run.id})`, run: run.id },
       severity,

@@ -1,5 +1,5 @@
 import { setImmediate } from 'node:timers/promises'
-import type { At } from '../../../src/core/time.ts'
+import type { Instant } from '../../../src/core/time.ts'
 import type { Clock } from '../../../src/ports/clock.ts'
 
 type Sleeper = { readonly dueMs: number; readonly wake: () => void }
@@ -11,7 +11,7 @@ const SETTLING_TURNS = 4
 /** Virtual time that jumps from one timer to the next. Its wall clock can be set. */
 export class VirtualTime {
   monoMs = 0
-  wallErrorMs = 0
+  wallClockOffsetMs = 0
   #sleepers: Sleeper[] = []
   readonly #activity: () => number
 
@@ -22,7 +22,7 @@ export class VirtualTime {
 
   /** The time on the site's wall clock, which may be wrong. */
   get wallMs(): number {
-    return this.trueMs + this.wallErrorMs
+    return this.trueMs + this.wallClockOffsetMs
   }
 
   get trueMs(): number {
@@ -74,7 +74,7 @@ export class ProcessClock implements Clock {
     this.#isAlive = isAlive
   }
 
-  now(): At {
+  now(): Instant {
     return { wallMs: this.#time.wallMs, bootId: 'boot', monoMs: this.#time.monoMs }
   }
 

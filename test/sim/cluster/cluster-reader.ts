@@ -1,9 +1,9 @@
+import { withChangeTimes } from '../../../src/core/cluster/change-times.ts'
 import type { CleanStopIndicators } from '../../../src/core/cluster/clean-stops.ts'
-import { withChangeTimes } from '../../../src/core/cluster/since.ts'
 import type { NodeView } from '../../../src/core/cluster/types.ts'
 import type { Policy } from '../../../src/core/state/policy.ts'
-import type { ClusterFeeds, PeersView } from '../../../src/core/state/types.ts'
-import type { At } from '../../../src/core/time.ts'
+import type { ClusterFeeds, ClusterPeerStatus } from '../../../src/core/state/types.ts'
+import type { Instant } from '../../../src/core/time.ts'
 import { findCluster, findHost, simulateProbe, type World } from '../../../src/lab/world/index.ts'
 import type { ClusterCore } from '../core.ts'
 import type { Setup } from '../setup.ts'
@@ -38,14 +38,14 @@ export class ClusterReader {
   }
 
   /** Reads every node, and returns the input for the guards. */
-  read(policy: Policy, lies: readonly PeerLie[], at: At): ClusterFeeds {
+  read(policy: Policy, lies: readonly PeerLie[], at: Instant): ClusterFeeds {
     const view = this.#judge(policy, lies, at)
     const peers = view === undefined ? {} : { [this.cluster]: view }
     const asked = findCluster(this.#world, this.cluster)?.nodes.length ?? 0
     return { peers, peersConfigured: [this.cluster], peersAsked: { [this.cluster]: asked } }
   }
 
-  #judge(policy: Policy, lies: readonly PeerLie[], at: At): PeersView | undefined {
+  #judge(policy: Policy, lies: readonly PeerLie[], at: Instant): ClusterPeerStatus | undefined {
     const cluster = findCluster(this.#world, this.cluster)
     if (cluster === undefined) return undefined
     for (const node of cluster.nodes) {
@@ -70,7 +70,7 @@ export class ClusterReader {
   }
 
   /** Records that a node did not respond, and keeps its last view. */
-  #fail(node: string, at: At): void {
+  #fail(node: string, at: Instant): void {
     const view = this.#views.get(node)
     const error = { at, code: 'timeout', sentence: 'It does not answer.' } as const
     if (view !== undefined) this.#views.set(node, { ...view, errors: { status: error } })

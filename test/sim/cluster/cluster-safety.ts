@@ -1,6 +1,6 @@
 import { MAX_CLUSTER_VIEW_AGE_MS } from '../../../src/core/guards/cluster.ts'
 import type { HostPolicy } from '../../../src/core/state/policy.ts'
-import type { At } from '../../../src/core/time.ts'
+import type { Instant } from '../../../src/core/time.ts'
 import { neededVotes, presentVotes } from '../../../src/lab/world/cluster/quorum.ts'
 import { findNode } from '../../../src/lab/world/index.ts'
 import type { Simulation } from '../simulation.ts'
@@ -11,7 +11,7 @@ const MOVING = ['fence', 'recovery', 'migrate']
  * Returns the cluster rule that an OFF of this host would break, or undefined if the OFF is allowed. The result is
  * based on the nodes' truthful views and on the world itself.
  */
-export function clusterForbids(sim: Simulation, host: HostPolicy, now: At): string | undefined {
+export function clusterForbids(sim: Simulation, host: HostPolicy, now: Instant): string | undefined {
   const { reader } = sim
   const found = findNode(sim.world, host.name)
   if (reader === undefined || found === undefined || found.cluster.name !== reader.cluster) return undefined

@@ -1,5 +1,5 @@
-import { feedsOf } from '../../../src/core/state/initial.ts'
-import { act, type World } from '../../../src/lab/world/index.ts'
+import { getClusterFeeds } from '../../../src/core/state/initial.ts'
+import { applyLabAction, type World } from '../../../src/lab/world/index.ts'
 import type { Simulation } from '../simulation.ts'
 
 /** Restores every link and the QDevice, ends all maintenance, and arms HA. */
@@ -8,15 +8,15 @@ export function healClusters(world: World): void {
     cluster.cutLinks.clear()
     if (cluster.qdevice !== undefined) cluster.qdevice.up = true
     for (const { name } of cluster.nodes) {
-      act(world, { kind: 'node-maintenance-end', host: name })
-      act(world, { kind: 'qdevice-daemon-start', host: name })
+      applyLabAction(world, { kind: 'node-maintenance-end', host: name })
+      applyLabAction(world, { kind: 'qdevice-daemon-start', host: name })
     }
-    act(world, { kind: 'arm-ha', cluster: cluster.name })
+    applyLabAction(world, { kind: 'arm-ha', cluster: cluster.name })
   }
 }
 
 /** Reports whether the host was shut down cleanly, in which case recovery leaves it alone. */
 export function keptDown(sim: Simulation, host: string): boolean {
   if (!sim.running) return false
-  return Object.values(feedsOf(sim.state).peers).some((view) => view.cleanStops[host]?.kind === 'shut-down')
+  return Object.values(getClusterFeeds(sim.state).peers).some((view) => view.cleanStops[host]?.kind === 'shut-down')
 }

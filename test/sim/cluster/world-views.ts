@@ -6,19 +6,19 @@ import type {
   Task,
   TimedReading,
 } from '../../../src/core/cluster/types.ts'
-import type { At } from '../../../src/core/time.ts'
-import { reachesQdevice } from '../../../src/lab/world/cluster/quorum.ts'
-import { isStorageActive, usedBytes } from '../../../src/lab/world/cluster/storage.ts'
-import { clusterSeenBy, haSeenBy } from '../../../src/lab/world/cluster/view.ts'
+import type { Instant } from '../../../src/core/time.ts'
+import { canReachQdevice } from '../../../src/lab/world/cluster/quorum.ts'
+import { isStorageActive, storageUsedBytes } from '../../../src/lab/world/cluster/storage.ts'
+import { buildHaView, buildNodeView } from '../../../src/lab/world/cluster/view.ts'
 import type { Cluster, ClusterNode, World } from '../../../src/lab/world/index.ts'
 import { WALL_START } from '../setup.ts'
 
 const DEAD_AFTER_MS = 120_000
 
 /** Returns the view that a client reads from a responsive node, limited to the parts that the guards use. */
-export function readNode(world: World, cluster: Cluster, node: ClusterNode, at: At): NodeView {
+export function readNode(world: World, cluster: Cluster, node: ClusterNode, at: Instant): NodeView {
   const read = <T>(value: T): TimedReading<T> => ({ at, value })
-  const { members, quorate } = clusterSeenBy(world, cluster, node)
+  const { members, quorate } = buildNodeView(world, cluster, node)
   const { qdevice } = cluster
   return {
     node: node.name,
@@ -37,7 +37,7 @@ export function readNode(world: World, cluster: Cluster, node: ClusterNode, at: 
       qdevice === undefined || node.qdeviceStopped
         ? { state: 'none', words: '' }
         : {
-            state: reachesQdevice(cluster, node) ? 'connected' : 'failed',
+            state: canReachQdevice(cluster, node) ? 'connected' : 'failed',
             algorithm: qdevice.algorithm,
             host: `${qdevice.host}:5403`,
             words: '',
@@ -71,17 +71,19 @@ function seconds(trueMs: number): number {
 }
 
 function haOf(world: World, cluster: Cluster, node: ClusterNode): HaStatus {
-  const seen = haSeenBy(world, cluster, node)
+  const seen = buildHaView(world, cluster, node)
   return {
     quorate: node.quorate,
-    ...(seen.master === undefined ? {} : { master: { node: seen.master, timestampS: seconds(seen.masterStampMs) } }),
+    ...(seen.master === undefined
+      ? {}
+      : { master: { node: seen.master, timestampS: seconds(seen.masterTimestampMs) } }),
     armed: cluster.disarmsHa ? cluster.ha.armed : 'unknown',
     resourceMode: cluster.ha.mode,
-    lrms: Object.entries(seen.lrms).map(([name, { state, mode, stampMs }]) => {
+    lrms: Object.entries(seen.lrms).map(([name, { state, mode, timestampMs }]) => {
       const words = mode === 'active' ? name : `${name} (${mode} mode)`
-      const dead = world.nowMs - stampMs > DEAD_AFTER_MS && mode !== 'maintenance'
+      const dead = world.nowMs - timestampMs > DEAD_AFTER_MS && mode !== 'maintenance'
       const watchdog = state === 'wait_for_agent_lock' ? 'standby' : dead ? 'unknown' : 'active'
-      return { node: name, timestampS: seconds(stampMs), state, dead, watchdog, words, mode }
+      return { node: name, timestampS: seconds(timestampMs), state, dead, watchdog, words, mode }
     }),
     services: seen.services.map(({ sid, node: at, state, requested }) => {
       return { sid, node: at, state, requestState: requested }
@@ -107,7 +109,7 @@ function storagesOf(world: World, cluster: Cluster, node: ClusterNode): StorageS
   return cluster.storages.map((storage) => {
     const active = isStorageActive(world, storage, node)
     const { name, type, content, shared, totalBytes } = storage
-    const sizes = active ? { usedBytes: usedBytes(storage), totalBytes } : { usedBytes: 0, totalBytes: 0 }
+    const sizes = active ? { usedBytes: storageUsedBytes(storage), totalBytes } : { usedBytes: 0, totalBytes: 0 }
     return { storage: name, type, content, enabled: true, active, shared, ...sizes }
   })
 }

@@ -1,19 +1,19 @@
 import type { AlertUpdate } from '../../../src/core/alert-catalog/types.ts'
 import { failure } from '../../../src/core/result.ts'
-import { apply, snapshotOf } from '../../../src/core/state/apply.ts'
+import { applyChanges, toDurableSnapshot } from '../../../src/core/state/apply.ts'
 import { EMPTY_SNAPSHOT, initialState } from '../../../src/core/state/initial.ts'
 import type { Event, OperatorRequest, State } from '../../../src/core/state/types.ts'
-import type { PairSettings, ReplicationPosition } from '../../../src/engine/pair/parts.ts'
+import type { PairSettings, ReplicationPosition } from '../../../src/engine/pair/deps.ts'
 import { FakeBreadcrumbs } from '../../../src/engine/testing/fakes.ts'
 import { findHost, type Host, readOutlet, simulateProbe } from '../../../src/lab/world/index.ts'
 import type { Journal } from '../../../src/ports/journal.ts'
 import type { SharedStore, SharedStoreResult } from '../../../src/ports/pair.ts'
 import type { DeviceOutcome, OutletReading, PowerDevice } from '../../../src/ports/power-device.ts'
 import type { HostProber } from '../../../src/ports/probe.ts'
-import type { OrderAnswer } from '../../../src/ports/updates.ts'
+import type { OrderResponse } from '../../../src/ports/updates.ts'
 import { rowValidationError } from '../../../src/store/rows.ts'
 import type { Machine } from './machine.ts'
-import type { Engine, Pair } from './program.ts'
+import type { Engine, LeadershipCoordinator } from './program.ts'
 import type { Site } from './site.ts'
 
 type Process = ReturnType<Machine['process']>
@@ -42,7 +42,7 @@ export class Instance {
   disk = EMPTY_SNAPSHOT
   position: ReplicationPosition | undefined
   engine!: Engine
-  pair!: Pair
+  pair!: LeadershipCoordinator
   readonly #site: Site
 
   constructor(site: Site, machine: Machine, settings: PairSettings) {
@@ -74,17 +74,17 @@ export class Instance {
       breadcrumbs: this.breadcrumbs,
       queues: new program.DeviceQueues([this.#strip(clock)], clock),
     }
-    this.pair = new program.Pair({
+    this.pair = new program.LeadershipCoordinator({
       ...shared,
       settings: this.settings,
       store: this.#etcd(clock),
       state: () => engine.state,
-      feed: (input) => engine.feed(input),
+      dispatch: (input) => engine.dispatch(input),
       troubleWith: rowValidationError,
-      sideRows: { owns: () => false, read: () => undefined, replace: () => {} },
+      extraRows: { ownsPath: () => false, read: () => undefined, replace: () => {} },
       position: { load: () => this.position, save: (position) => (this.position = position) },
       about: () => this.about,
-      measure: () => ({ loss: 0 }),
+      measureReachability: () => ({ loss: 0 }),
       onChange: () => {},
     })
     const engine: Engine = new program.Engine({
@@ -122,7 +122,7 @@ export class Instance {
     this.kill()
   }
 
-  order(order: OperatorRequest): Promise<OrderAnswer> {
+  order(order: OperatorRequest): Promise<OrderResponse> {
     return this.#site.settled(this.engine.order(order))
   }
 
@@ -138,7 +138,7 @@ export class Instance {
     return {
       load: () => this.disk,
       commit: (changes) => {
-        this.disk = snapshotOf(apply({ ...this.state, ...this.disk }, changes))
+        this.disk = toDurableSnapshot(applyChanges({ ...this.state, ...this.disk }, changes))
         return { ok: true }
       },
       close: () => {},
@@ -212,7 +212,7 @@ export class Instance {
     }
     const all = () => ['0', '1', '2'].map(read)
     const call = <T>(value: () => T, op?: 'off' | 'on' | 'arm', outlet = ''): Promise<DeviceOutcome<T>> => {
-      const error = { code: 'unreachable', sentence: 'No route.', mayHaveLanded: false } as const
+      const error = { code: 'unreachable', sentence: 'No route.', mayHaveTakenEffect: false } as const
       if (this.cutFrom.has('strip')) return clock.arrive(TIMEOUT_MS, () => ({ ok: false, error }))
       if (op !== undefined) site.sent(this, op, outlet)
       return clock.arrive(DEVICE_MS, () => {

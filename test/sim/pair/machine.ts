@@ -1,5 +1,5 @@
 import { setImmediate } from 'node:timers/promises'
-import type { At } from '../../../src/core/time.ts'
+import type { Instant } from '../../../src/core/time.ts'
 import type { Clock } from '../../../src/ports/clock.ts'
 
 /** True time, which no machine can read. */
@@ -31,7 +31,7 @@ export class Timeline {
 
 /** A machine with its own clocks, on which one process runs at a time. */
 export class Machine {
-  wallErrorMs: number
+  wallClockOffsetMs: number
   readonly #time: Timeline
   #bootId: string
   #monoErrorMs: number
@@ -42,12 +42,12 @@ export class Machine {
     this.#time = time
     this.#bootId = bootId
     this.#monoErrorMs = uptimeMs
-    this.wallErrorMs = wallErrorMs
+    this.wallClockOffsetMs = wallErrorMs
   }
 
-  now(): At {
+  now(): Instant {
     const { nowMs } = this.#time
-    return { wallMs: 1.8e12 + nowMs + this.wallErrorMs, bootId: this.#bootId, monoMs: nowMs + this.#monoErrorMs }
+    return { wallMs: 1.8e12 + nowMs + this.wallClockOffsetMs, bootId: this.#bootId, monoMs: nowMs + this.#monoErrorMs }
   }
 
   /** Ends the process, so that its timers and pending responses are never delivered. */
@@ -72,7 +72,7 @@ export class Machine {
     this.#paused = undefined
     const lostMs = paused.clocksStand ? this.#time.nowMs - paused.sinceMs : 0
     this.#monoErrorMs -= lostMs
-    this.wallErrorMs -= lostMs
+    this.wallClockOffsetMs -= lostMs
     for (const run of paused.held) run()
   }
 

@@ -49,7 +49,7 @@ const MUTANTS: readonly Mutant[] = [
   },
   {
     name: 'instants are copied as they are',
-    edits: edit('pair/pair-time.ts', 'if (!isInstant(value)) return value', 'return value'),
+    edits: edit('pair/shared-clock.ts', 'if (!isInstant(value)) return value', 'return value'),
     first: 'a successor ends the hold',
   },
   {

@@ -21,7 +21,7 @@ const FAULTS: Record<string, (instance: Instance, site: Site) => unknown> = {
     ['etcd', 'strip', 'reference:gateway', ...HOSTS].map((each) => cutFrom.add(each)),
   'slow etcd': (instance) => (instance.etcdMs = 1_500),
   'stray transaction': (instance) => (instance.strayMs = 9_000),
-  'wall clock set back': ({ machine }) => (machine.wallErrorMs -= 7_200_000),
+  'wall clock set back': ({ machine }) => (machine.wallClockOffsetMs -= 7_200_000),
   'lease revoked': (_, { etcd }) => etcd.depose(),
   'etcd down': (_, { etcd }) => (etcd.isDown = true),
   'etcd full': (_, { etcd }) => (etcd.isFull = true),

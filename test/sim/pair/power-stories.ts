@@ -1,13 +1,13 @@
 import assert from 'node:assert/strict'
-import { act } from '../../../src/lab/world/index.ts'
+import { applyLabAction } from '../../../src/lab/world/index.ts'
 import { ALONE_MS, HOLD_MS, type Moment, type Site, SLOWEST_MS, type Story } from './site.ts'
 
 const SWITCH = { order: 'switch', by: 'anna', target: 'pve1', reason: 'test', protected: false } as const
 const OFF = { ...SWITCH, goal: 'off', untilMs: 'release' } as const
 
 async function assertFullHold(site: Site): Promise<void> {
-  await site.until('the ON', 2 * HOLD_MS, () => site.world.switchings.length > 1)
-  const [off, on] = site.world.switchings
+  await site.until('the ON', 2 * HOLD_MS, () => site.world.relayChanges.length > 1)
+  const [off, on] = site.world.relayChanges
   const heldMs = (on?.atMs ?? 0) - (off?.atMs ?? 0)
   assert(heldMs >= HOLD_MS - 1_000 && heldMs < HOLD_MS + 7_000, `held for ${heldMs} ms`)
 }
@@ -138,7 +138,7 @@ export const POWER_STORIES = {
     site.c.kill()
     await assertFullHold(site)
     await site.pass(500)
-    act(site.world, { kind: 'person-switches', strip: 'strip', outlet: 0, on: false })
+    applyLabAction(site.world, { kind: 'person-switches', strip: 'strip', outlet: 0, on: false })
     await site.pass(20_000)
     site.a.kill()
     site.a.start()

@@ -2,5 +2,5 @@
 export { DeviceChecks } from '../../../src/engine/device-checks.ts'
 export { DeviceQueues } from '../../../src/engine/device-queues.ts'
 export { Engine } from '../../../src/engine/engine.ts'
-export { Pair } from '../../../src/engine/pair/pair.ts'
-export { RoundScheduler } from '../../../src/engine/rounds.ts'
+export { LeadershipCoordinator } from '../../../src/engine/pair/pair.ts'
+export { RoundScheduler } from '../../../src/engine/round-scheduler.ts'

@@ -2,7 +2,7 @@ import assert from 'node:assert/strict'
 import { OFF_SEND_DEADLINE_MS } from '../../../src/core/state/features/power.ts'
 import type { HostPolicy, Policy } from '../../../src/core/state/policy.ts'
 import { POLICY } from '../../../src/engine/testing/fakes.ts'
-import { act, advanceTo, createWorld, type Outlet, sendRelayCommand } from '../../../src/lab/world/index.ts'
+import { advanceTo, applyLabAction, createWorld, type Outlet, sendRelayCommand } from '../../../src/lab/world/index.ts'
 import { EtcdModel, LEASE_MS } from './etcd-model.ts'
 import { Instance } from './instance.ts'
 import { Machine, Timeline } from './machine.ts'
@@ -28,7 +28,7 @@ export class Site {
       name,
       supplies: [{ strip: 'strip', outlet }],
       bootMs: 40_000,
-      kernelMs: 39_000,
+      kernelBootMs: 39_000,
     })),
   })
   policy: Policy = {
@@ -87,7 +87,7 @@ export class Site {
   }
 
   hang(host = 'pve1'): void {
-    act(this.world, { kind: 'hang', host })
+    applyLabAction(this.world, { kind: 'hang', host })
   }
 
   /** Hangs pve1, and waits until its OFF has been verified and replicated. */
@@ -119,7 +119,7 @@ export class Site {
     this.commands.push({ by: name, op, outlet, atMs, led })
     this.note(`${name} sends ${op} ${outlet}`)
     advanceTo(this.world, atMs)
-    const delivery = op === 'off' && this.offLandsMs > 0 ? { landsAtMs: atMs + this.offLandsMs } : {}
+    const delivery = op === 'off' && this.offLandsMs > 0 ? { appliesAtMs: atMs + this.offLandsMs } : {}
     if (op === 'on' || op === 'off') sendRelayCommand(this.world, this.outlet(outlet), op === 'on', delivery)
   }
 
@@ -176,7 +176,7 @@ export class Site {
       'sent by one that did not lead',
     )
     assert.deepEqual(
-      this.world.cuts.filter(({ hostWas }) => hostWas !== 'hung'),
+      this.world.cuts.filter(({ previousHostState }) => previousHostState !== 'hung'),
       [],
       'a host was cut that was not dead',
     )

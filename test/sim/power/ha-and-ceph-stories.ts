@@ -1,6 +1,6 @@
 import { expect } from 'vitest'
 import type { ClusterProgress, HostProgress, PowerOutage } from '../../../src/core/state/features/ups.ts'
-import { OLD_CEPH_FLAGS } from '../../../src/core/ups/ha/ceph-flags.ts'
+import { LEGACY_CEPH_FLAGS } from '../../../src/core/ups/ha/ceph-flags.ts'
 import { about, comesBack, HOUR, haTwo, MINUTE, night, story, three } from './story.ts'
 
 /** Rewrites the clusters of a power failure as an earlier version would have stored them. */
@@ -148,7 +148,7 @@ about('Ceph', () => {
     const site = night({ world: { ...three, ceph: true, batteryS: 7_200 }, ups: { stages } })
     site.world.mains(false)
     expect(site.until(() => site.has('power-node-off', 'pve3'), 20 * MINUTE)).toBe(true)
-    for (const flag of OLD_CEPH_FLAGS) site.world.cephFlags.add(flag)
+    for (const flag of LEGACY_CEPH_FLAGS) site.world.cephFlags.add(flag)
     site.upgrade((outage) => left(outage, ({ cephFlags: _, ...cluster }) => ({ ...cluster, ceph: 'set' })))
     site.run(MINUTE)
     expect([...site.world.cephFlags]).toEqual(['noout'])

@@ -1,4 +1,4 @@
-import type { Attempt, PlanAction } from '../../../src/core/state/features/cluster-actions.ts'
+import type { ActionAttempt, PlanAction } from '../../../src/core/state/features/cluster-actions.ts'
 import type { PowerOutage } from '../../../src/core/state/features/ups.ts'
 import type { Snapshot, State } from '../../../src/core/state/types.ts'
 import type { PowerWorld } from './power-world.ts'
@@ -54,7 +54,7 @@ function judgeShutdown(
   return undefined
 }
 
-function asksOf({ hosts, guests, clusters }: PowerOutage): readonly Attempt[] {
+function asksOf({ hosts, guests, clusters }: PowerOutage): readonly ActionAttempt[] {
   return [
     ...Object.values(hosts).map(({ attempt }) => attempt),
     ...Object.values(guests).map(({ attempt }) => attempt),

@@ -75,15 +75,15 @@ export const POWER_MUTANTS: readonly Mutant[] = [
     name: 'the battery budget is ignored',
     edits: edit(
       'ups/timing/due.ts',
-      'dueByTrigger(stage, battery) ?? dueByBudget(question, index, battery)',
-      'dueByTrigger(stage, battery)',
+      'triggerDueReason(stage, battery) ?? budgetDueReason(question, index, battery)',
+      'triggerDueReason(stage, battery)',
     ),
     first: 'a long power failure that drains the battery early',
   },
   {
     name: 'a node is shut down although mains returned before it was told to',
     edits: edit(
-      'ups/hosts/shut-down.ts',
+      'ups/hosts/shutdown.ts',
       'return edit.outage.stages[host.stage]?.committedAt !== undefined || isShutdownWarranted(edit, host)',
       'return true || isShutdownWarranted(edit, host)',
     ),
@@ -92,7 +92,7 @@ export const POWER_MUTANTS: readonly Mutant[] = [
   {
     name: 'a stage that was committed is not finished',
     edits: edit(
-      'ups/hosts/shut-down.ts',
+      'ups/hosts/shutdown.ts',
       'return edit.outage.stages[host.stage]?.committedAt !== undefined || isShutdownWarranted(edit, host)',
       'return isShutdownWarranted(edit, host)',
     ),
@@ -100,14 +100,14 @@ export const POWER_MUTANTS: readonly Mutant[] = [
   },
   {
     name: 'nodes go while HA is armed',
-    edits: edit('ups/hosts/shut-down.ts', "if (ha === 'wait') return", "if (ha === 'quiet' && false) return"),
+    edits: edit('ups/hosts/shutdown.ts', "if (ha === 'wait') return", "if (ha === 'quiet' && false) return"),
     first: 'HA on two nodes releases',
   },
   {
     name: 'HA that stays armed defers nothing',
     edits: edit(
-      'ups/hosts/shut-down.ts',
-      "if ((ha === 'refused' || ha === 'holding') && isDeferred(edit, host, ha)) return",
+      'ups/hosts/shutdown.ts',
+      "if ((ha === 'refused' || ha === 'holding') && isDeferredForQuorum(edit, host, ha)) return",
       "if ((ha === 'refused' || ha === 'holding') && false) return",
     ),
     first: 'HA that cannot release its',
@@ -168,7 +168,7 @@ export const POWER_MUTANTS: readonly Mutant[] = [
   {
     name: 'a node counts as off once it accepts the shutdown request',
     edits: edit(
-      'ups/hosts/shut-down.ts',
+      'ups/hosts/shutdown.ts',
       'if (isVerifiedOff(edit.state, host.host, edit.now)) return recordHostOff(edit, host)\n  const from',
       'if (host.attempt.taken) return recordHostOff(edit, host)\n  const from',
     ),
@@ -177,7 +177,7 @@ export const POWER_MUTANTS: readonly Mutant[] = [
   {
     name: 'a node that does not respond counts as off, whatever the cluster reports',
     edits: edit(
-      'ups/hosts/signs-of-life.ts',
+      'ups/hosts/verify-off.ts',
       '  if (isStillClusterMember(state, host, now) || isRebooting(state, host, now)) return false\n',
       '',
     ),
@@ -186,8 +186,8 @@ export const POWER_MUTANTS: readonly Mutant[] = [
   {
     name: 'SSH is never used for the shutdown',
     edits: edit(
-      'ups/hosts/shut-down.ts',
-      "ways[Math.floor(attempt.attempts / TRIES_PER_METHOD) % ways.length] ?? 'api'",
+      'ups/hosts/shutdown.ts',
+      "ways[Math.floor(attempt.attempts / ATTEMPTS_PER_METHOD) % ways.length] ?? 'api'",
       "'api'",
     ),
     first: 'in a power failure, SSH is used',
@@ -199,7 +199,7 @@ export const POWER_MUTANTS: readonly Mutant[] = [
   },
   {
     name: 'in an emergency nodes shut down in arbitrary order',
-    edits: edit('ups/hosts/shut-down.ts', 'return (isFirst && (', 'return ((isFirst || true) && ('),
+    edits: edit('ups/hosts/shutdown.ts', 'return (isFirst && (', 'return ((isFirst || true) && ('),
     first: 'a forced shutdown that is',
   },
   {
@@ -214,7 +214,7 @@ export const POWER_MUTANTS: readonly Mutant[] = [
   {
     name: 'a relapse is not noticed',
     edits: edit(
-      'ups/returning.ts',
+      'ups/restore.ts',
       'if (isOnBatteryAgain(edit)) handleRepeatedMainsFailure(edit)',
       'if (isOnBatteryAgain(edit) && false) handleRepeatedMainsFailure(edit)',
     ),
@@ -223,7 +223,7 @@ export const POWER_MUTANTS: readonly Mutant[] = [
   {
     name: 'mains counts as stable immediately',
     edits: edit(
-      'ups/returning.ts',
+      'ups/restore.ts',
       'const leftMs = policy.stableMs - elapsedMs(outage.mainsBackAt, now)',
       'const leftMs = 0 * elapsedMs(outage.mainsBackAt, now)',
     ),
@@ -232,7 +232,7 @@ export const POWER_MUTANTS: readonly Mutant[] = [
   {
     name: 'hosts are started on an empty battery',
     edits: edit(
-      'ups/hosts/bring-back.ts',
+      'ups/hosts/start.ts',
       'charge >= policy.returnChargePercent',
       'charge >= 0 * policy.returnChargePercent',
     ),
@@ -241,7 +241,7 @@ export const POWER_MUTANTS: readonly Mutant[] = [
   {
     name: 'recovery does not know of the plan',
     edits: [
-      ...edit('actions/holds-rules.ts', 'if (!isPowerFailure(state, now)) return undefined', 'return undefined'),
+      ...edit('actions/hold-rules.ts', 'if (!isPowerFailure(state, now)) return undefined', 'return undefined'),
       ...edit('ups/hosts/leases.ts', "['recovery', 'update', 'maintenance']", '[]'),
     ],
     first: 'in a power failure, a dead',
@@ -263,7 +263,7 @@ export const POWER_MUTANTS: readonly Mutant[] = [
         "request.purpose === 'recovery'",
       ),
       // A host that seemed dead when the cycle was planned is probed again, no matter who requested the cycle.
-      ...edit('power/arbiter.ts', ' || seemsDead(draft, request.target))', ')'),
+      ...edit('power/arbiter.ts', ' || appearsDead(draft, request.target))', ')'),
       ...edit('guards/liveness.ts', "purposes: ['recovery', 'ups']", "purposes: ['recovery']"),
       ...edit(
         'guards/power.ts',
@@ -275,23 +275,23 @@ export const POWER_MUTANTS: readonly Mutant[] = [
   },
   {
     name: 'running guests are not recorded before quorum is lost',
-    edits: edit('ups/hosts/shut-down.ts', '  rememberGuests(edit, host.cluster)\n', ''),
+    edits: edit('ups/hosts/shutdown.ts', '  recordClusterGuests(edit, host.cluster)\n', ''),
     first: 'in a power failure, the guests of a node that lost quorum are',
   },
   {
     name: 'a host that waits for its outlet counts as late',
-    edits: edit('ups/hosts/bring-back.ts', '  if (!isNoted) edit.setHost(host, { startMethodSince: edit.now })\n', ''),
+    edits: edit('ups/hosts/start.ts', '  if (!isNoted) edit.setHost(host, { startMethodSince: edit.now })\n', ''),
     first: 'in a power failure, hosts that start by their outlet',
   },
   {
     name: 'all hosts are switched on at once',
-    edits: edit('ups/hosts/switching-on.ts', 'if (waitMs > 0) return waitMs', ''),
+    edits: edit('ups/hosts/start-pacing.ts', 'if (waitMs > 0) return waitMs', ''),
     first: 'the restart after a power failure by wake-on-LAN',
   },
   {
     name: 'a repeated wake-on-LAN packet ignores the other hosts’ turns',
     edits: edit(
-      'ups/hosts/bring-back.ts',
+      'ups/hosts/start.ts',
       'const waitMs = msUntilHostMayStart(edit, host)',
       'const waitMs = host.attempt.attempts > 0 ? 0 : msUntilHostMayStart(edit, host)',
     ),
@@ -299,13 +299,13 @@ export const POWER_MUTANTS: readonly Mutant[] = [
   },
   {
     name: 'a host that boots slowly takes another host’s turn',
-    edits: edit('ups/hosts/bring-back.ts', '    own.sort((a, b) => a.attempt.attempts - b.attempt.attempts)\n', ''),
+    edits: edit('ups/hosts/start.ts', '    own.sort((a, b) => a.attempt.attempts - b.attempt.attempts)\n', ''),
     first: 'the restart after a power failure wakes',
   },
   {
     name: 'a full UPS is loaded further',
     edits: edit(
-      'ups/hosts/switching-on.ts',
+      'ups/hosts/start-pacing.ts',
       '> MAX_UPS_LOAD_PERCENT ? RECHECK_MS : 0',
       '> MAX_UPS_LOAD_PERCENT ? 0 : 0',
     ),
@@ -315,20 +315,20 @@ export const POWER_MUTANTS: readonly Mutant[] = [
     name: 'starting a host that is off waits as long as another power cut',
     edits: [
       ...edit('guards/power.ts', "if (isStart || purpose === 'operator'", "if (purpose === 'operator'"),
-      ...edit('ups/hosts/switching-on.ts', 'isOff || ended === undefined ? 0', 'ended === undefined ? 0'),
+      ...edit('ups/hosts/start-pacing.ts', 'isOff || ended === undefined ? 0', 'ended === undefined ? 0'),
     ],
     first: 'the restart after a power failure by outlets',
   },
   {
     name: 'a node that never starts holds up HA',
-    edits: edit('ups/returning.ts', 'missing.some((host) => !hasStartTimedOut(edit, host))', 'missing.length > 0'),
+    edits: edit('ups/restore.ts', 'missing.some((host) => !hasStartTimedOut(edit, host))', 'missing.length > 0'),
     first: 'the restart after a power failure waits for',
   },
   {
     name: 'hosts are switched on though mains has failed again',
     edits: [
       ...edit(
-        'ups/hosts/bring-back.ts',
+        'ups/hosts/start.ts',
         'return mayStart(edit, host.hostPlan) ? msUntilUpsesHaveCapacity',
         'return true ? msUntilUpsesHaveCapacity',
       ),
@@ -338,11 +338,7 @@ export const POWER_MUTANTS: readonly Mutant[] = [
   },
   {
     name: 'the firmware has no time to boot before a blind cut',
-    edits: edit(
-      'ups/hosts/bring-back.ts',
-      'if (next !== undefined && isSeenOff) return',
-      'if (next !== undefined) return',
-    ),
+    edits: edit('ups/hosts/start.ts', 'if (next !== undefined && isSeenOff) return', 'if (next !== undefined) return'),
     first: 'the restart after a power failure waits one',
   },
 ]

@@ -1,5 +1,5 @@
 import { expect } from 'vitest'
-import { decodeRow, encodeRow } from '../../../src/core/pair/pair-time.ts'
+import { decodeRow, encodeRow } from '../../../src/core/pair/shared-clock.ts'
 import type { PowerOutage } from '../../../src/core/state/features/ups.ts'
 import type { StagePolicy } from '../../../src/core/state/ups-policy.ts'
 import type { NightOptions, PowerNight } from './power-night.ts'

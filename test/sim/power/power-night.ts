@@ -3,12 +3,12 @@ import type { ActionResult, PlanAction } from '../../../src/core/state/features/
 import type { Evidence } from '../../../src/core/state/features/evidence.ts'
 import type { Command, CommandResult } from '../../../src/core/state/features/power.ts'
 import type { PowerOutage } from '../../../src/core/state/features/ups.ts'
-import type { PowerPlanCluster, UpsReading } from '../../../src/core/state/features/ups-site.ts'
+import type { PowerPlanCluster, UpsReading } from '../../../src/core/state/features/ups-observation.ts'
 import { EMPTY_SNAPSHOT } from '../../../src/core/state/initial.ts'
 import type { HostPolicy, Policy } from '../../../src/core/state/policy.ts'
-import type { Effect, Event, Input, PeersView, Snapshot, State } from '../../../src/core/state/types.ts'
+import type { ClusterPeerStatus, Effect, Event, Input, Snapshot, State } from '../../../src/core/state/types.ts'
 import type { UpsHostPolicy, UpsPolicy } from '../../../src/core/state/ups-policy.ts'
-import { type At, later } from '../../../src/core/time.ts'
+import { addMs, type Instant } from '../../../src/core/time.ts'
 import { POLICY } from '../../faces/situation.ts'
 import { UPS } from '../../faces/ups-situation.ts'
 import { type Core, realCore } from '../core.ts'
@@ -54,13 +54,13 @@ export class PowerNight {
   #process = 1
   #later: { atS: number; process: number; input: () => Input }[] = []
   /** The uptime that each host last reported to this process. */
-  #boots: Record<string, { at: At; readAt: At }> = {}
+  #boots: Record<string, { at: Instant; readAt: Instant }> = {}
   wallJumpMs = 0
   stripResponds = true
   /** Hosts that the probes cannot reach, regardless of their state. */
   readonly unreached = new Set<string>()
   /** Returns overrides for the cluster's view. */
-  peersSay: () => Partial<PeersView> = () => ({})
+  peersSay: () => Partial<ClusterPeerStatus> = () => ({})
   #away = false
   /** The time of the last blackout, and the times at which mains, the watchdog's machine and upsd come back. */
   #blackout: { atS: number; mainsAtS: number; watchdogAtS?: number; upsdAtS: number } | undefined
@@ -77,7 +77,7 @@ export class PowerNight {
     this.#sites()
   }
 
-  now(): At {
+  now(): Instant {
     const monoMs = (this.world.nowS - this.#bootedS) * SECOND
     return {
       wallMs: 1_700_000_000_000 + this.world.nowS * SECOND + this.wallJumpMs,
@@ -271,15 +271,15 @@ export class PowerNight {
       cephFlags: [...world.cephFlags],
       replication: [],
     }
-    for (const { name, state, bootedS } of Object.values(world.hosts)) {
+    for (const { name, state, bootedAtS } of Object.values(world.hosts)) {
       if (state === 'up')
-        this.#boots[name] = { at: later(this.now(), (bootedS - world.nowS) * SECOND), readAt: this.now() }
+        this.#boots[name] = { at: addMs(this.now(), (bootedAtS - world.nowS) * SECOND), readAt: this.now() }
     }
     this.deliver({ kind: 'power-site', site })
     this.deliver({ kind: 'fed', feeds: { peers: { main: this.#peers() }, peersConfigured: ['main'] } })
   }
 
-  #peers(): PeersView {
+  #peers(): ClusterPeerStatus {
     const hosts = Object.values(this.world.hosts)
     const { present, needed } = this.world.quorum()
     return {
@@ -354,7 +354,7 @@ export class PowerNight {
         answer({ outcome, code: fault, sentence: `The action was ${fault}.` }),
       )
     }
-    const { afterS, end } = this.world.carryOut(action)
+    const { afterS, end } = this.world.executeAction(action)
     this.#soon(afterS, () => {
       const result = end()
       return answer(fault === 'unclear' ? { ...result, outcome: 'unclear' } : result)
@@ -368,12 +368,12 @@ export class PowerNight {
   #hitsFreshBoot(action: PlanAction): boolean {
     if (this.#blackout === undefined || (action.do !== 'shutdown-node' && action.do !== 'stop-guest')) return false
     const host = this.world.hosts[action.node]
-    return host?.state === 'up' && host.bootedS > this.#blackout.atS && this.world.mainsFailedS <= this.#blackout.atS
+    return host?.state === 'up' && host.bootedAtS > this.#blackout.atS && this.world.mainsFailedS <= this.#blackout.atS
   }
 
   #isFirstBoot(name: string): boolean {
     const host = this.world.hosts[name]
-    return host?.state === 'booting' && host.bootedS === this.#blackout?.mainsAtS
+    return host?.state === 'booting' && host.bootedAtS === this.#blackout?.mainsAtS
   }
 
   #command({ op, ref }: Command): CommandResult {

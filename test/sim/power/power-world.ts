@@ -5,7 +5,7 @@ type Host = HostSpec & {
   state: 'up' | 'going-down' | 'off' | 'booting' | 'hung' | 'no-power'
   sinceS: number
   outlet: boolean
-  bootedS: number
+  bootedAtS: number
   /** Whether the host was running when a blackout came, in which case its firmware starts it again. */
   resumes?: boolean
   /** Whether the host's LRM holds the watchdog, which it does once it has had services and quorum since boot. */
@@ -71,7 +71,7 @@ export class PowerWorld {
   constructor(spec: WorldSpec) {
     this.spec = spec
     for (const host of spec.hosts) {
-      this.hosts[host.name] = { ...host, state: 'up', sinceS: 0, bootedS: -86_400, outlet: true, holding: true }
+      this.hosts[host.name] = { ...host, state: 'up', sinceS: 0, bootedAtS: -86_400, outlet: true, holding: true }
       const unit = host.unit ?? 'rack'
       this.units[unit] ??= { mains: true, chargeS: this.#capacityS, fsd: false, heard: true, connection: 1 }
     }
@@ -172,7 +172,7 @@ export class PowerWorld {
   }
 
   /** Starts an action. Returns its duration in seconds and a function that completes it. */
-  carryOut(action: PlanAction): { readonly afterS: number; readonly end: () => ActionResult } {
+  executeAction(action: PlanAction): { readonly afterS: number; readonly end: () => ActionResult } {
     const done: ActionResult = { outcome: 'done', code: 'done', sentence: 'It is done.' }
     const failed = (sentence: string): ActionResult => ({ outcome: 'failed', code: 'refused', sentence })
     switch (action.do) {
@@ -396,7 +396,7 @@ export class PowerWorld {
   #set(host: Host, state: Host['state']): void {
     host.state = state
     host.sinceS = this.nowS
-    if (state === 'booting') host.bootedS = this.nowS
+    if (state === 'booting') host.bootedAtS = this.nowS
     if (state !== 'going-down') Object.assign(host, { holding: false, idleSinceS: undefined })
   }
 }

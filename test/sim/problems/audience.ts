@@ -1,6 +1,6 @@
 import { lookUpDriver, REGISTRIES } from '../../../src/app/registry.ts'
 import type { Message } from '../../../src/core/alerts/message.ts'
-import { plainText, titleLine } from '../../../src/drivers/channels/wording.ts'
+import { plainText, titleLine } from '../../../src/drivers/channels/format.ts'
 import type { Notifier, SendRequest } from '../../../src/ports/notifier.ts'
 import type { Site } from '../together/site.ts'
 

@@ -1,6 +1,6 @@
 import { expect } from 'vitest'
 import type { MessageAlert } from '../../../src/core/alerts/message.ts'
-import { inPastTense, withoutCluster, withShortGuestNames } from '../../../src/core/problems/words.ts'
+import { stripClusterName, toPastTense, withShortGuestNames } from '../../../src/core/problems/format.ts'
 import { THREE_NODES } from '../together/night.ts'
 import { MINUTE_MS, Site } from '../together/site.ts'
 import { type Arrival, Audience, settingsWith } from './audience.ts'
@@ -47,12 +47,13 @@ const REWORDED =
 
 function names({ text }: Arrival, { summary, description, labels }: MessageAlert): boolean {
   if (text.includes(`storage ${labels.storage} is inactive on every`)) return true
-  const plain = (words: string) => withoutCluster(withShortGuestNames(words), labels.cluster ?? '').replaceAll('`', '')
+  const plain = (words: string) =>
+    stripClusterName(withShortGuestNames(words), labels.cluster ?? '').replaceAll('`', '')
   // Failed backups with the same reason share a sentence.
   const [, guest, reason] = /^The last backup of (\S+ \(\d+\)).*( failed: .*)/.exec(plain(description)) ?? []
   if (guest !== undefined && text.split('\n').some((line) => line.includes(guest) && line.endsWith(reason ?? '')))
     return true
-  return [plain(summary), inPastTense(plain(summary)), plain(description.split('. ')[0] ?? '')].some(
+  return [plain(summary), toPastTense(plain(summary)), plain(description.split('. ')[0] ?? '')].some(
     (words) => words !== '' && plain(text).includes(words),
   )
 }

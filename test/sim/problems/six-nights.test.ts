@@ -1,6 +1,6 @@
 import { readFileSync, writeFileSync } from 'node:fs'
 import { expect, test } from 'vitest'
-import { problemsOf } from '../../../src/http/views/problems.ts'
+import { listProblemViews } from '../../../src/http/views/problems.ts'
 import { hang, update } from '../together/episodes.ts'
 import type { Arrival } from './audience.ts'
 import { checkNothingHiddenOrLate, type Night, playNight } from './night.ts'
@@ -41,7 +41,7 @@ async function record(name: string, story: (night: Night) => Promise<unknown>) {
 }
 
 function listed({ watchdog: { daemon } }: Night['site']) {
-  return daemon === undefined ? [] : problemsOf(daemon)
+  return daemon === undefined ? [] : listProblemViews(daemon)
 }
 
 test('a hang that recovers is one message, or a start and an end', async () => {

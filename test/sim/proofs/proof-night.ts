@@ -1,13 +1,13 @@
 import assert from 'node:assert/strict'
-import { currentHost } from '../../../src/core/queries/live-update.ts'
-import { lastProofOf } from '../../../src/core/queries/proofs.ts'
+import { currentHost } from '../../../src/core/queries/active-update.ts'
+import { findLatestProof } from '../../../src/core/queries/proofs.ts'
 import type { ProofOptions } from '../../../src/core/state/features/proofs.ts'
-import { hostRecordOf } from '../../../src/core/state/initial.ts'
+import { getHostRecord } from '../../../src/core/state/initial.ts'
 import type { HostPolicy } from '../../../src/core/state/policy.ts'
 import type { Effect, Input, State } from '../../../src/core/state/types.ts'
-import { later } from '../../../src/core/time.ts'
-import { newProofRun } from '../../../src/core/updates/orders.ts'
-import { planProof } from '../../../src/core/updates/proof/plan.ts'
+import { addMs } from '../../../src/core/time.ts'
+import { createOutletTestRun } from '../../../src/core/updates/orders.ts'
+import { planOutletTest } from '../../../src/core/updates/proof/plan.ts'
 import { findHost } from '../../../src/lab/world/index.ts'
 import { readUps } from '../../../src/lab/world/ups/read.ts'
 import type { Core } from '../core.ts'
@@ -53,8 +53,8 @@ export class ProofNight extends UpdateNight {
   proved(daysAgo: number, ...hosts: string[]): this {
     for (const host of hosts) {
       const outlets = [`strip/${Number(host.at(-1)) - 1}`]
-      const proofs = [{ at: later(this.sim.now(), -daysAgo * 24 * HOUR), by: 'test', outlets } as const]
-      const value = { ...hostRecordOf(this.sim.state, host), provenOutlets: outlets, proofs }
+      const proofs = [{ at: addMs(this.sim.now(), -daysAgo * 24 * HOUR), by: 'test', outlets } as const]
+      const value = { ...getHostRecord(this.sim.state, host), provenOutlets: outlets, proofs }
       this.sim.rewrite({ collection: 'hosts', key: host, value })
     }
     return this
@@ -69,7 +69,7 @@ export class ProofNight extends UpdateNight {
   }
 
   keepsOffAfterPowerLoss(host: string): this {
-    Object.assign(findHost(this.sim.world, host) ?? {}, { afterPowerLoss: 'stay-off' })
+    Object.assign(findHost(this.sim.world, host) ?? {}, { powerRestorePolicy: 'stay-off' })
     return this
   }
 
@@ -84,16 +84,16 @@ export class ProofNight extends UpdateNight {
 
   planProof({ host = 'pve1', ...options }: Options = {}) {
     const { state } = this.sim
-    const made = newProofRun(state, host, 'plan', this.sim.now())
+    const made = createOutletTestRun(state, host, 'plan', this.sim.now())
     assert(made.ok)
-    const observation = this.look([{ host, cluster: 'main', mobility: true }])
-    return planProof({ ...made, state, options: { host, ...options }, observation, now: this.sim.now() }).plan
+    const observation = this.inspect([{ host, cluster: 'main', migrationConstraints: true }])
+    return planOutletTest({ ...made, state, options: { host, ...options }, observation, now: this.sim.now() }).plan
   }
 
   /** Orders a test, and returns the answer. */
   ask(
     { host = 'pve1', ...options }: Options = {},
-    observation = this.look([{ host, cluster: 'main', mobility: true }]),
+    observation = this.inspect([{ host, cluster: 'main', migrationConstraints: true }]),
   ) {
     this.sim.deliver({ kind: 'update-order', order: { order: 'prove', by: 'anna', host, ...options, observation } })
     return this.sim.answers.at(-1)
@@ -119,7 +119,7 @@ export class ProofNight extends UpdateNight {
   }
 
   lastProof(host = 'pve1') {
-    return lastProofOf(this.sim.state, this.sim.policy.hosts.find(({ name }) => name === host) as HostPolicy)
+    return findLatestProof(this.sim.state, this.sim.policy.hosts.find(({ name }) => name === host) as HostPolicy)
   }
 
   /** Runs until the cut has been requested, which is before any command has been sent for it. */

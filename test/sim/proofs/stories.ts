@@ -1,7 +1,7 @@
 import { expect } from 'vitest'
-import { isProofCut, type PowerRequest } from '../../../src/core/state/features/power.ts'
-import { later } from '../../../src/core/time.ts'
-import { NEW_KERNEL } from '../../../src/lab/world/host-inside.ts'
+import { isRecoveryTestCut, type PowerRequest } from '../../../src/core/state/features/power.ts'
+import { addMs } from '../../../src/core/time.ts'
+import { NEW_KERNEL } from '../../../src/lab/world/package-system.ts'
 import { realCore } from '../core.ts'
 import { host, MINUTE, ref, SECOND } from '../setup.ts'
 import { GUESTS, OWN_ADDRESS } from '../updates/site.ts'
@@ -65,8 +65,8 @@ const passingStories: ProofStories = {
 
   'the cut waits until HA has let go of the host'(open) {
     const night = open().proved(1, 'pve1').prove().reaches('pve1', 'rebooting')
-    const look = night.look.bind(night)
-    night.look = (wanted) =>
+    const look = night.inspect.bind(night)
+    night.inspect = (wanted) =>
       JSON.parse(JSON.stringify(look(wanted)).replace('"holding":[', '"holding":["pve1","x"],"was":['))
     expect(night.ends('ha-not-released').cuts).toEqual([])
   },
@@ -109,7 +109,7 @@ const refusalStories: ProofStories = {
 
   'a test is refused if its observation is old, or while an update runs'(open) {
     const night = open()
-    const old = night.look([{ host: 'pve1', cluster: 'main', mobility: true }])
+    const old = night.inspect([{ host: 'pve1', cluster: 'main', migrationConstraints: true }])
     night.sim.runFor(3 * MINUTE)
     expect(night.ask({}, old)?.code).toBe('cluster-unknown')
     expect(night.order('run').ask()?.code).toBe('update-in-progress')
@@ -129,7 +129,7 @@ const refusalStories: ProofStories = {
   'a host that serves storage is refused, also from a guest that would be shut down'(open) {
     const nas = { vmid: 100, name: 'truenas', node: 'pve2', tags: ['update-shutdown'], addresses: ['192.0.2.9'] }
     const night = open({ guests: [nas] })
-    night.inside('pve1').serves = ['backups']
+    night.inside('pve1').servedStorages = ['backups']
     night.inside('pve2').storageServers = { tank: ['192.0.2.9'] }
     night.refuses('serves-storage').refuses('serves-storage', { host: 'pve2' })
   },
@@ -163,7 +163,7 @@ const mappingStories: ProofStories = {
   'the load finds a wrong outlet before anything is cut, even if the risk was accepted'(open) {
     const night = open().swapPlugs('pve1', 'pve2').prove({ acceptRisk: true }).ends('wrong-outlet')
     expect(night.run.ended?.sentence).toMatch(/showed up on outlet strip\/1 \(\+35 W\), not on strip\/0/)
-    expect([night.sim.world.switchings, night.sim.inbox.fires('OutletMappingSuspect')]).toEqual([[], true])
+    expect([night.sim.world.relayChanges, night.sim.inbox.fires('OutletMappingSuspect')]).toEqual([[], true])
   },
 
   'an unclear load test cuts nothing, unless the risk was accepted'(open) {
@@ -179,7 +179,7 @@ const mappingStories: ProofStories = {
   'if another host stops, the outlet is turned on at once, and neither host is cut again'(open) {
     const night = open({ meters: false }).swapPlugs('pve1', 'pve3').prove({ acceptRisk: true })
     night.ends('mapping-suspect', 'anywhere').sim.runFor(10 * MINUTE)
-    const [off, on, ...more] = night.sim.world.switchings
+    const [off, on, ...more] = night.sim.world.relayChanges
     expect((on?.atMs ?? Number.NaN) - (off?.atMs ?? 0)).toBeLessThan(5 * SECOND)
     expect([more, cutHosts(night), night.lastProof()]).toEqual([[], ['pve3'], undefined])
     expect(night.runningGuests()).toMatchObject({ web: 'pve1', app: 'pve1' })
@@ -241,7 +241,7 @@ const mappingStories: ProofStories = {
   'a load test alone moves nothing and cuts nothing, also on the host of the watchdog'(open) {
     const night = open({ runsOn: 'pve1' }).prove({ byLoad: true }).ends('load-confirms')
     expect(night.actions.filter((what) => !/busy/.test(what))).toEqual([])
-    expect([night.sim.world.switchings, night.lastProof()]).toEqual([[], undefined])
+    expect([night.sim.world.relayChanges, night.lastProof()]).toEqual([[], undefined])
     night.swapPlugs('pve1', 'pve2').prove({ byLoad: true }).ends('wrong-outlet')
   },
 
@@ -264,7 +264,10 @@ const mappingStories: ProofStories = {
   'a load test with a drain shuts no guest down and cuts nothing'(open) {
     const night = open().prove({ host: 'pve2', byLoad: true, drain: true }).ends('load-confirms')
     expect(night.actions.filter((what) => /qemu\/103|sync/.test(what))).toEqual([])
-    expect([night.sim.world.switchings, night.actions.filter((what) => /lxc\/102/.test(what)).length]).toEqual([[], 2])
+    expect([night.sim.world.relayChanges, night.actions.filter((what) => /lxc\/102/.test(what)).length]).toEqual([
+      [],
+      2,
+    ])
   },
 }
 
@@ -274,7 +277,7 @@ const firmwareStories: ProofStories = {
     const before = night.lastProof()
     night.stops('no-boot', /Wake-on-LAN failed.*Restore on AC Power Loss/).sim.runFor(20 * MINUTE)
     expect(Object.keys(night.runningGuests())).toEqual(Object.keys(night.ranOn))
-    expect(night.sim.world.switchings).toHaveLength(2)
+    expect(night.sim.world.relayChanges).toHaveLength(2)
     night.sim.act({ kind: 'press-power-button', host: 'pve1' })
     expect(night.order('resume').ends('no-boot').lastProof()).toEqual(before)
   },
@@ -362,8 +365,8 @@ const interruptionStories: ProofStories = {
 
   'a cut that is delayed is not sent, and the host is checked again'(open) {
     const night = open().proved(1, 'pve1').prove().requestsCut()
-    const request = Object.values(night.sim.state.requests).find(isProofCut) as PowerRequest
-    const value = { ...request, madeAt: later(request.madeAt, -3 * MINUTE) }
+    const request = Object.values(night.sim.state.requests).find(isRecoveryTestCut) as PowerRequest
+    const value = { ...request, madeAt: addMs(request.madeAt, -3 * MINUTE) }
     night.sim.rewrite({ collection: 'requests', key: request.id, value })
     expect(night.ends('proved').proof?.cut?.attempt).toBe(2)
   },
@@ -375,7 +378,7 @@ const interruptionStories: ProofStories = {
     ]) {
       const night = open(CEPH).proved(1, 'pve1').prove().requestsCut()
       change(night)
-      const observation = night.look([{ host: 'pve1', cluster: 'main', mobility: false }])
+      const observation = night.inspect([{ host: 'pve1', cluster: 'main', migrationConstraints: false }])
       night.sim.deliver({ kind: 'update-observation', run: night.run.id, turn: night.run.turn, observation })
       night.sim.runFor(10 * SECOND)
       expect(night.cuts).toEqual([])

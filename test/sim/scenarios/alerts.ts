@@ -238,8 +238,8 @@ export const alertScenarios: readonly Scenario[] = [
       const sim = site(under)
       untilCut(sim)
       // Every response reads off, so no attempt fails for long enough to be counted.
-      sim.mishap({ kind: 'misread', op: 'on', times: 1_000 })
-      sim.mishap({ kind: 'late', op: 'on', ms: 14_000, times: 1_000 })
+      sim.fault({ kind: 'misread', op: 'on', times: 1_000 })
+      sim.fault({ kind: 'late', op: 'on', ms: 14_000, times: 1_000 })
       sim.act({ kind: 'strip-offline', strip: 'strip' })
       sim.pause(20 * MINUTE, true)
       sim.runFor(20 * MINUTE + SECOND)
@@ -255,7 +255,7 @@ export const alertScenarios: readonly Scenario[] = [
     run: (under) => {
       const sim = site(under)
       untilCut(sim)
-      sim.crash({ downMs: SECOND, storeLost: true })
+      sim.crash({ downMs: SECOND, stateLossReason: true })
       sim.runFor(2 * MINUTE)
       demand(sim, sim.inbox.story('ProxmoxBreadcrumbHonoured', 'pve1') === 'notice', 'the breadcrumb is reported')
       demand(sim, sim.inbox.story('ProxmoxSwitchedOn', 'pve1') === 'notice', 'and its end')
@@ -273,7 +273,7 @@ export const alertScenarios: readonly Scenario[] = [
       wait(sim, 5 * MINUTE, 'it is cut', () => !sim.isOn('rack', 1))
       sim.crash()
       sim.policy = without(setup, 'rack').policy
-      sim.start({ downMs: 0, storeLost: true })
+      sim.start({ downMs: 0, stateLossReason: true })
       demand(sim, sim.inbox.fires('ProxmoxOutletNotOn', '1'), 'everybody is called')
       sim.crash({ downMs: SECOND })
       sim.runFor(5 * MINUTE)

@@ -1,8 +1,8 @@
 import type { PowerRequest } from '../../../src/core/state/features/power.ts'
-import type { UpsReading } from '../../../src/core/state/features/ups-site.ts'
-import { NO_FEEDS } from '../../../src/core/state/initial.ts'
+import type { UpsReading } from '../../../src/core/state/features/ups-observation.ts'
+import { EMPTY_CLUSTER_FEEDS } from '../../../src/core/state/initial.ts'
 import type { HostPolicy } from '../../../src/core/state/policy.ts'
-import type { PeersView } from '../../../src/core/state/types.ts'
+import type { ClusterPeerStatus } from '../../../src/core/state/types.ts'
 import type { UpsPolicy } from '../../../src/core/state/ups-policy.ts'
 import { UPS } from '../../faces/ups-situation.ts'
 import { fullSite, HOUR, MINUTE, SECOND, type Setup, threeHosts } from '../setup.ts'
@@ -10,11 +10,11 @@ import type { Simulation } from '../simulation.ts'
 import { demand, demandCut, demandHeld, guardsOf, type Scenario, site, untilCut, wait, withPolicy } from './scenario.ts'
 
 /** Keeps feeding a view of the cluster, as the component that polls the nodes does. */
-function feeding(sim: Simulation, view: () => Partial<PeersView> | undefined): void {
+function feeding(sim: Simulation, view: () => Partial<ClusterPeerStatus> | undefined): void {
   const feed = () => {
     const part = view()
     const clusters = [...new Set(sim.policy.hosts.map(({ cluster }) => cluster))]
-    const peers: PeersView | undefined = part && {
+    const peers: ClusterPeerStatus | undefined = part && {
       at: sim.now(),
       quorate: true,
       nodes: sim.policy.hosts.map(({ name }) => name),
@@ -29,19 +29,19 @@ function feeding(sim: Simulation, view: () => Partial<PeersView> | undefined): v
     }
     sim.deliver({
       kind: 'fed',
-      feeds: { ...NO_FEEDS, peersConfigured: clusters, peers: peersOf(clusters, peers) },
+      feeds: { ...EMPTY_CLUSTER_FEEDS, peersConfigured: clusters, peers: peersOf(clusters, peers) },
     })
     sim.at(sim.nowMs + 20 * SECOND, feed)
   }
   feed()
 }
 
-function peersOf(clusters: readonly string[], view: PeersView | undefined): Record<string, PeersView> {
+function peersOf(clusters: readonly string[], view: ClusterPeerStatus | undefined): Record<string, ClusterPeerStatus> {
   return view === undefined ? {} : Object.fromEntries(clusters.map((cluster) => [cluster, view]))
 }
 
 /** Returns a scenario in which the guard holds with this view, and the host is cycled with a clean view. */
-function byView(name: string, guard: string, view: (sim: Simulation) => Partial<PeersView>): Scenario {
+function byView(name: string, guard: string, view: (sim: Simulation) => Partial<ClusterPeerStatus>): Scenario {
   return {
     name,
     run: (under) => {
@@ -108,7 +108,7 @@ const viewScenarios: readonly Scenario[] = [
       const sim = site(under)
       let members: string[] = []
       feeding(sim, () => ({ members }))
-      sim.mishap({ kind: 'lost', op: 'identify', times: 2 })
+      sim.fault({ kind: 'lost', op: 'identify', times: 2 })
       sim.act({ kind: 'hang', host: 'pve1' })
       wait(sim, 3 * MINUTE, 'a cycle is planned', () => sim.has('cycle-planned', 'pve1'))
       members = ['pve1']
@@ -276,7 +276,7 @@ const seenScenarios: readonly Scenario[] = [
       const setup = withPolicy({ startupGraceMs: 10 * MINUTE })
       const hosts = setup.world.hosts.map((each) => ({
         ...each,
-        begins: each.name === 'pve1' ? ('hung' as const) : ('up' as const),
+        initialState: each.name === 'pve1' ? ('hung' as const) : ('up' as const),
       }))
       const sim = site(under, { ...setup, world: { ...setup.world, hosts } })
       demand(sim, guardsOf(sim, 'pve1').includes('startup-grace'), 'it holds')
@@ -381,7 +381,7 @@ const seenScenarios: readonly Scenario[] = [
         guardsOf(sim, 'nas').includes('protected-outlet') && sim.has('recovery-held', 'nas'),
         'one is held, and reported',
       )
-      demand(sim, sim.world.switchings.length === 0, 'neither is switched')
+      demand(sim, sim.world.relayChanges.length === 0, 'neither is switched')
     },
   },
   {

@@ -43,7 +43,7 @@ const namingScenarios: readonly Scenario[] = [
       demand(sim, sim.inbox.fires('OutletNameMismatch', 'pve1'), 'an alert says so before anything is down')
       sim.act({ kind: 'hang', host: 'pve1' })
       demandHeld(sim, 'pve1', 1, 'outlet-name-mismatch', 20 * MINUTE)
-      demand(sim, sim.world.switchings.length === 0, 'nothing is switched')
+      demand(sim, sim.world.relayChanges.length === 0, 'nothing is switched')
       const { hosts } = named(NAMES).policy
       sim.reload({ ...sim.policy, hosts })
       demand(

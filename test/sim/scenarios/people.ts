@@ -21,7 +21,7 @@ export const peopleScenarios: readonly Scenario[] = [
       sim.act({ kind: 'person-switches', strip: 'strip', outlet: 0, on: false })
       sim.runFor(2 * HOUR)
       demand(sim, !sim.isOn('strip', 0) && sim.has('person-switched-off'), 'it is left alone, and reported')
-      demand(sim, sim.world.switchings.length === 1, 'nothing else was switched')
+      demand(sim, sim.world.relayChanges.length === 1, 'nothing else was switched')
       demand(sim, sim.has('recovery-held', 'pve1'), 'the hold is reported')
       sim.act({ kind: 'person-switches', strip: 'strip', outlet: 0, on: true })
       wait(sim, 5 * MINUTE, 'it is seen on again', () => sim.has('person-switched-on'))
@@ -36,7 +36,7 @@ export const peopleScenarios: readonly Scenario[] = [
       sim.runFor(30 * MINUTE)
       sim.act({ kind: 'person-switches', strip: 'strip', outlet: 0, on: true })
       sim.runFor(HOUR)
-      demand(sim, sim.world.switchings.length === 2, 'nothing was cut')
+      demand(sim, sim.world.relayChanges.length === 2, 'nothing was cut')
     },
   },
   {
@@ -49,7 +49,7 @@ export const peopleScenarios: readonly Scenario[] = [
       sim.act({ kind: 'person-switches', strip: 'strip', outlet: 0, on: false })
       sim.runFor(30 * MINUTE)
       demand(sim, !sim.isOn('strip', 0), 'it stays as the person left it')
-      demand(sim, sim.world.switchings.length === 1, 'nothing was sent')
+      demand(sim, sim.world.relayChanges.length === 1, 'nothing was sent')
       demand(sim, sim.count('cycle-planned') <= 2, 'and no storm of operations')
     },
   },
@@ -148,7 +148,7 @@ export const peopleScenarios: readonly Scenario[] = [
     name: 'an operator’s OFF while a cycle is still being checked is carried out although the host answers',
     run: (under) => {
       const sim = site(under)
-      sim.mishap({ kind: 'lost', op: 'identify' })
+      sim.fault({ kind: 'lost', op: 'identify' })
       sim.act({ kind: 'hang', host: 'pve1' })
       wait(sim, 3 * MINUTE, 'a cycle is planned', () => sim.has('cycle-planned', 'pve1'))
       sim.act({ kind: 'heal', host: 'pve1' })
@@ -189,7 +189,7 @@ export const peopleScenarios: readonly Scenario[] = [
     name: 'a pause that comes after the decision and before the OFF stops it',
     run: (under) => {
       const sim = site(under)
-      sim.mishap({ kind: 'lost', op: 'identify' })
+      sim.fault({ kind: 'lost', op: 'identify' })
       sim.act({ kind: 'hang', host: 'pve1' })
       wait(sim, 3 * MINUTE, 'a cycle is planned', () => sim.has('cycle-planned', 'pve1'))
       sim.order({ by, order: 'pause', target: 'pve1', forMs: HOUR, reason: 'x' })
@@ -232,7 +232,7 @@ export const peopleScenarios: readonly Scenario[] = [
     name: 'two supplies: a person turns one off before the watchdog has switched either',
     run: (under) => {
       const sim = site(under, fullSite())
-      sim.mishap({ kind: 'lost', op: 'arm', device: 'rack' })
+      sim.fault({ kind: 'lost', op: 'arm', device: 'rack' })
       sim.act({ kind: 'hang', host: 'duo' })
       wait(sim, 4 * MINUTE, 'the cycle begins', () => sim.has('cycle-begun', 'duo'))
       sim.act({ kind: 'person-switches', strip: 'rack', outlet: 0, on: false })
@@ -248,21 +248,21 @@ export const peopleScenarios: readonly Scenario[] = [
       const sim = site(under, fullSite())
       // The process crashes before the first OFF, and then both devices report a different identity.
       sim.crashes.plan({ point: 'before-commit', nth: 1, fate: { downMs: 500 } })
-      sim.mishap({ kind: 'other-identity', op: 'identify', skip: 2, times: 2 })
+      sim.fault({ kind: 'other-identity', op: 'identify', skip: 2, times: 2 })
       sim.act({ kind: 'hang', host: 'duo' })
       wait(sim, 5 * MINUTE, 'it turns back', () => sim.has('cycle-cut-short', 'duo'))
       sim.runFor(MINUTE)
-      demand(sim, sim.world.switchings.length === 0, 'nothing was off, and nothing is turned on')
+      demand(sim, sim.world.relayChanges.length === 0, 'nothing was off, and nothing is turned on')
     },
   },
   {
     name: 'order-stale: a request to cut power that waited too long for its device is not carried out',
     run: (under) => {
       const sim = site(under)
-      sim.mishap({ kind: 'slow', op: 'arm', ms: 3 * MINUTE })
+      sim.fault({ kind: 'slow', op: 'arm', ms: 3 * MINUTE })
       sim.order(switchOrder('pve1', 'cycle'))
       sim.runFor(10 * MINUTE)
-      demand(sim, sim.world.switchings.length === 0, 'nothing is switched')
+      demand(sim, sim.world.relayChanges.length === 0, 'nothing is switched')
       demand(sim, sim.has('cycle-abandoned', 'pve1'), 'and that is reported')
       sim.order(switchOrder('pve1', 'cycle'))
       demandCut(sim, 0, 'ordered again, it is carried out')
@@ -274,12 +274,12 @@ export const peopleScenarios: readonly Scenario[] = [
       const sim = site(under, withPolicy({ mode: 'dry-run' }))
       sim.act({ kind: 'hang', host: 'pve1' })
       wait(sim, 3 * MINUTE, 'it is down', () => sim.state.hostsNow.pve1?.verdict === 'down')
-      sim.mishap({ kind: 'slow', op: 'arm', ms: 10 * SECOND })
+      sim.fault({ kind: 'slow', op: 'arm', ms: 10 * SECOND })
       sim.order(switchOrder('pve1', 'cycle'))
       wait(sim, MINUTE, 'the cycle begins', () => sim.has('cycle-begun', 'pve1'))
       sim.act({ kind: 'heal', host: 'pve1' })
       wait(sim, MINUTE, 'it is given up', () => sim.has('cycle-abandoned', 'pve1'))
-      demand(sim, sim.world.switchings.length === 0, 'nothing is switched')
+      demand(sim, sim.world.relayChanges.length === 0, 'nothing is switched')
       sim.order(switchOrder('pve1', 'cycle'))
       demandCut(sim, 0, 'ordered again, the living host is cycled')
     },

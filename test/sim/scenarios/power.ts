@@ -7,9 +7,9 @@ export const powerScenarios: readonly Scenario[] = [
     name: 'a timed-out OFF that lands late is not a failure, and the outlet ends up on',
     run: (under) => {
       const sim = site(under)
-      sim.mishap({ kind: 'late', op: 'off', ms: 14_000 })
+      sim.fault({ kind: 'late', op: 'off', ms: 14_000 })
       untilCut(sim)
-      demand(sim, sim.world.switchings.length === 1, 'it is not sent twice')
+      demand(sim, sim.world.relayChanges.length === 1, 'it is not sent twice')
       wait(sim, 12 * MINUTE, 'it is on', () => sim.has('cycle-done', 'pve1'))
       sim.runFor(5 * MINUTE)
       demand(sim, sim.isOn('strip', 0) && sim.hostState('pve1') === 'up', 'and stays on')
@@ -19,7 +19,7 @@ export const powerScenarios: readonly Scenario[] = [
     name: 'an OFF that lands after the operation was rolled back is noticed while the outlet settles',
     run: (under) => {
       const sim = site(under)
-      sim.mishap({ kind: 'late', op: 'off', ms: 14_900 })
+      sim.fault({ kind: 'late', op: 'off', ms: 14_900 })
       sim.act({ kind: 'hang', host: 'pve1' })
       wait(sim, 3 * MINUTE, 'the OFF is out', () => operationOf(sim, 'pve1')?.outlets[0]?.offCommittedAt !== undefined)
       sim.runFor(SECOND)
@@ -35,7 +35,7 @@ export const powerScenarios: readonly Scenario[] = [
     name: 'a device that is slow to arm gets its OFF right after another probe of the host',
     run: (under) => {
       const sim = site(under)
-      sim.mishap({ kind: 'slow', op: 'arm', ms: 12 * SECOND })
+      sim.fault({ kind: 'slow', op: 'arm', ms: 12 * SECOND })
       untilCut(sim)
     },
   },
@@ -43,13 +43,13 @@ export const powerScenarios: readonly Scenario[] = [
     name: 'a host that comes back while its slow OFF runs keeps its power',
     run: (under) => {
       const sim = site(under)
-      sim.mishap({ kind: 'slow', op: 'off', ms: 14 * SECOND })
+      sim.fault({ kind: 'slow', op: 'off', ms: 14 * SECOND })
       sim.act({ kind: 'hang', host: 'pve1' })
       wait(sim, 3 * MINUTE, 'the OFF is out', () => operationOf(sim, 'pve1')?.outlets[0]?.offCommittedAt !== undefined)
       sim.runFor(3 * SECOND)
       sim.act({ kind: 'heal', host: 'pve1' })
       wait(sim, 5 * MINUTE, 'the operation is over', () => operationOf(sim, 'pve1') === undefined)
-      demand(sim, sim.world.switchings.length === 0, 'its outlet was on all the time')
+      demand(sim, sim.world.relayChanges.length === 0, 'its outlet was on all the time')
       demand(sim, sim.has('cycle-cut-short', 'pve1'), 'and that is reported')
     },
   },
@@ -57,19 +57,19 @@ export const powerScenarios: readonly Scenario[] = [
     name: 'after the device refuses an OFF, the host is probed again before the retry',
     run: (under) => {
       const sim = site(under)
-      sim.mishap({ kind: 'refused', op: 'off' })
+      sim.fault({ kind: 'refused', op: 'off' })
       sim.act({ kind: 'hang', host: 'pve1' })
       wait(sim, 3 * MINUTE, 'nothing landed, and that is reported', () => sim.has('off-not-landed', 'pve1'))
       sim.act({ kind: 'heal', host: 'pve1' })
       wait(sim, MINUTE, 'the operation is over', () => operationOf(sim, 'pve1') === undefined)
-      demand(sim, sim.world.switchings.length === 0, 'what came back is not cut')
+      demand(sim, sim.world.relayChanges.length === 0, 'what came back is not cut')
     },
   },
   {
     name: 'a duplicated OFF that lands later does not leave the outlet off',
     run: (under) => {
       const sim = site(under)
-      sim.mishap({ kind: 'doubled', op: 'off', ms: 14_500 })
+      sim.fault({ kind: 'doubled', op: 'off', ms: 14_500 })
       untilCut(sim)
       sim.order({ by: 'op', order: 'switch', target: 'pve1', goal: 'on', reason: 'stop it', protected: false })
       sim.runFor(2 * MINUTE)
@@ -83,7 +83,7 @@ export const powerScenarios: readonly Scenario[] = [
     run: (under) => {
       const sim = site(under)
       untilCut(sim)
-      sim.mishap({ kind: 'not-applied', op: 'on' })
+      sim.fault({ kind: 'not-applied', op: 'on' })
       wait(sim, 13 * MINUTE, 'the operation is done', () => sim.has('cycle-done', 'pve1'))
       demand(sim, sim.isOn('strip', 0), 'it is on')
     },
@@ -92,8 +92,8 @@ export const powerScenarios: readonly Scenario[] = [
     name: 'an acknowledged OFF without a reading counts only after the outlet is read',
     run: (under) => {
       const sim = site(under)
-      sim.mishap({ kind: 'unread', op: 'off' })
-      sim.mishap({ kind: 'unread', op: 'read' })
+      sim.fault({ kind: 'unread', op: 'off' })
+      sim.fault({ kind: 'unread', op: 'read' })
       untilCut(sim)
       wait(sim, 12 * MINUTE, 'the operation is done', () => sim.has('cycle-done', 'pve1'))
     },
@@ -102,7 +102,7 @@ export const powerScenarios: readonly Scenario[] = [
     name: 'an OFF that always fails is given up, and the outlet is verified on',
     run: (under) => {
       const sim = site(under)
-      sim.mishap({ kind: 'refused', op: 'off', times: 3 })
+      sim.fault({ kind: 'refused', op: 'off', times: 3 })
       sim.act({ kind: 'hang', host: 'pve1' })
       wait(sim, 5 * MINUTE, 'it is reported', () => sim.has('cycle-failed', 'pve1'))
       demand(sim, sim.isOn('strip', 0) && sim.crumbs.length === 0, 'nothing is left off')
@@ -186,7 +186,7 @@ export const powerScenarios: readonly Scenario[] = [
     name: 'a different device that responds just before the OFF is noticed',
     run: (under) => {
       const sim = site(under)
-      sim.mishap({ kind: 'other-identity', op: 'identify' })
+      sim.fault({ kind: 'other-identity', op: 'identify' })
       sim.act({ kind: 'hang', host: 'pve1' })
       wait(sim, 3 * MINUTE, 'the operation is given up', () => sim.has('cycle-abandoned', 'pve1'))
       demand(sim, sim.isOn('strip', 0), 'nothing was cut')
@@ -196,7 +196,7 @@ export const powerScenarios: readonly Scenario[] = [
     name: 'two supplies are both verified off before the hold, and both turned on after it',
     run: (under) => {
       const sim = site(under, fullSite())
-      sim.mishap({ kind: 'lost', op: 'off', device: 'rack' })
+      sim.fault({ kind: 'lost', op: 'off', device: 'rack' })
       sim.act({ kind: 'hang', host: 'duo' })
       wait(sim, 4 * MINUTE, 'the first is off', () => !sim.isOn('strip', 2))
       demand(sim, operationOf(sim, 'duo')?.phase === 'all-off', 'the hold waits for the second')
@@ -212,7 +212,7 @@ export const powerScenarios: readonly Scenario[] = [
     name: 'if one of two supplies cannot be turned off, both end up on',
     run: (under) => {
       const sim = site(under, fullSite())
-      sim.mishap({ kind: 'refused', op: 'off', device: 'rack', times: 3 })
+      sim.fault({ kind: 'refused', op: 'off', device: 'rack', times: 3 })
       sim.act({ kind: 'hang', host: 'duo' })
       wait(sim, 6 * MINUTE, 'it is reported', () => sim.has('cycle-failed', 'duo'))
       demand(sim, sim.isOn('strip', 2) && sim.isOn('rack', 0), 'both are on')
@@ -228,7 +228,7 @@ export const powerScenarios: readonly Scenario[] = [
       wait(offline, 5 * MINUTE, 'the BMC turns it off', () => offline.hostState('fall') === 'standby')
       wait(offline, 14 * MINUTE, 'and on', () => offline.hostState('fall') === 'up')
       const failing = site(under, fullSite())
-      failing.mishap({ kind: 'refused', op: 'off', device: 'rack', times: 3 })
+      failing.fault({ kind: 'refused', op: 'off', device: 'rack', times: 3 })
       failing.act({ kind: 'hang', host: 'fall' })
       wait(failing, 6 * MINUTE, 'the BMC turns it off', () => failing.hostState('fall') === 'standby')
       demand(failing, failing.has('cycle-fallback', 'fall') && failing.isOn('rack', 1), 'the first level is on again')
@@ -239,7 +239,7 @@ export const powerScenarios: readonly Scenario[] = [
     name: 'a device that stops answering during the check hands over to the next level',
     run: (under) => {
       const sim = site(under, fullSite())
-      sim.mishap({ kind: 'lost', op: 'identify', device: 'rack', times: 3 })
+      sim.fault({ kind: 'lost', op: 'identify', device: 'rack', times: 3 })
       sim.act({ kind: 'hang', host: 'fall' })
       wait(sim, 6 * MINUTE, 'the BMC turns it off', () => sim.hostState('fall') === 'standby')
       demand(sim, sim.isOn('rack', 1), 'the strip is untouched')
@@ -271,7 +271,7 @@ export const powerScenarios: readonly Scenario[] = [
     run: (under) => {
       const sim = site(under)
       untilCut(sim)
-      sim.mishap({ kind: 'lost', op: 'disarm', times: 2 })
+      sim.fault({ kind: 'lost', op: 'disarm', times: 2 })
       wait(sim, 12 * MINUTE, 'the cycle is done', () => sim.has('cycle-done', 'pve1'))
       demand(sim, sim.world.strips[0]?.outlets[0]?.timer !== undefined, 'the timer still runs')
       sim.order({
@@ -315,7 +315,7 @@ export const powerScenarios: readonly Scenario[] = [
         policy: { ...setup.policy, hosts: setup.policy.hosts.map((host) => ({ ...host, bootGraceMs: 0 })) },
       })
       // The OFF takes longer than the request was meant to last.
-      long.mishap({ kind: 'lost', op: 'off', times: 2 })
+      long.fault({ kind: 'lost', op: 'off', times: 2 })
       untilCut(long)
       const from = long.nowMs
       wait(long, 11 * MINUTE, 'it is on', () => long.isOn('strip', 0))

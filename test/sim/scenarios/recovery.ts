@@ -109,7 +109,7 @@ export const recoveryScenarios: readonly Scenario[] = [
     name: 'a host that comes back by itself during the check is left alone',
     run: (under) => {
       const sim = site(under)
-      sim.mishap({ kind: 'lost', op: 'identify', times: 2 })
+      sim.fault({ kind: 'lost', op: 'identify', times: 2 })
       sim.act({ kind: 'hang', host: 'pve1' })
       wait(sim, 3 * MINUTE, 'a cycle is planned', () => sim.has('cycle-planned', 'pve1'))
       sim.runFor(SECOND)
@@ -139,7 +139,7 @@ export const recoveryScenarios: readonly Scenario[] = [
       const sim = site(under, withPolicy({ mode: 'dry-run' }))
       sim.act({ kind: 'hang', host: 'pve1' })
       sim.runFor(4 * HOUR)
-      demand(sim, sim.isOn('strip', 0) && sim.world.switchings.length === 0, 'nothing was switched')
+      demand(sim, sim.isOn('strip', 0) && sim.world.relayChanges.length === 0, 'nothing was switched')
       demand(sim, sim.count('cycle-would-begin', 'pve1') === 5, 'five cycles are reported')
     },
   },
@@ -194,7 +194,7 @@ export const recoveryScenarios: readonly Scenario[] = [
     name: 'a power operation that is abandoned repeatedly backs off longer each time, and is reported',
     run: (under) => {
       const sim = site(under)
-      sim.mishap({ kind: 'unread', op: 'identify', times: 1000 })
+      sim.fault({ kind: 'unread', op: 'identify', times: 1000 })
       sim.act({ kind: 'hang', host: 'pve1' })
       sim.runFor(HOUR)
       demand(sim, sim.count('cycle-abandoned', 'pve1') < 15, 'no storm of operations')

@@ -39,7 +39,7 @@ export const restartScenarios: readonly Scenario[] = [
       const sim = site(under)
       sim.act({ kind: 'set-timers', strip: 'strip', supported: false })
       untilCut(sim)
-      sim.crash({ downMs: MINUTE, reboots: true, wallErrorMs: IN_1970 })
+      sim.crash({ downMs: MINUTE, reboots: true, wallClockOffsetMs: IN_1970 })
       wait(sim, 12 * MINUTE, 'it is on', () => sim.isOn('strip', 0))
       wait(sim, 5 * MINUTE, 'it is back', () => sim.hostState('pve1') === 'up')
       sim.act({ kind: 'hang', host: 'pve1' })
@@ -83,7 +83,7 @@ export const restartScenarios: readonly Scenario[] = [
       })
       wait(sim, MINUTE, 'it is off', () => !sim.isOn('strip', 0))
       sim.runFor(MINUTE)
-      sim.crash({ downMs: MINUTE, reboots: true, wallErrorMs: IN_1970 })
+      sim.crash({ downMs: MINUTE, reboots: true, wallClockOffsetMs: IN_1970 })
       sim.runFor(HOUR)
       demand(sim, !sim.isOn('strip', 0), 'it stays off.')
       wait(sim, 65 * MINUTE, 'it is on', () => sim.isOn('strip', 0))
@@ -100,7 +100,7 @@ export const restartScenarios: readonly Scenario[] = [
         sim.crash({ downMs: 10 * SECOND, reboots: hour === 2 })
       }
       sim.runFor(HOUR)
-      const cuts = sim.world.switchings.filter(({ on, outlet }) => !on && outlet === 0).length
+      const cuts = sim.world.relayChanges.filter(({ on, outlet }) => !on && outlet === 0).length
       demand(sim, cuts === 2, 'two cycles in all')
     },
   },
@@ -108,7 +108,7 @@ export const restartScenarios: readonly Scenario[] = [
     name: 'after a crash between an OFF and its reply, the outlet is read instead of switched blindly, and ends up on',
     run: (under) => {
       const sim = site(under)
-      sim.mishap({ kind: 'late', op: 'off', ms: 14_000 })
+      sim.fault({ kind: 'late', op: 'off', ms: 14_000 })
       sim.act({ kind: 'hang', host: 'pve1' })
       wait(sim, 3 * MINUTE, 'the OFF is out', () => operationOf(sim, 'pve1')?.outlets[0]?.offCommittedAt !== undefined)
       sim.runFor(SECOND)
@@ -116,7 +116,7 @@ export const restartScenarios: readonly Scenario[] = [
       wait(sim, MINUTE, 'what landed late is seen', () => operationOf(sim, 'pve1')?.phase === 'holding')
       wait(sim, 11 * MINUTE, 'and undone', () => sim.isOn('strip', 0))
       wait(sim, MINUTE, 'the operation is done', () => sim.has('cycle-done', 'pve1'))
-      demand(sim, sim.world.switchings.length === 2, 'it was sent once')
+      demand(sim, sim.world.relayChanges.length === 2, 'it was sent once')
       demand(sim, sim.crumbs.length === 0 && operationOf(sim, 'pve1') === undefined, 'and nothing is left open')
       demand(sim, !sim.has('person-switched-off'), 'nor taken for a person’s doing')
     },
@@ -136,12 +136,12 @@ export const restartScenarios: readonly Scenario[] = [
     name: 'an order to cycle that had not begun is not carried out after a restart',
     run: (under) => {
       const sim = site(under)
-      sim.mishap({ kind: 'lost', op: 'identify' })
+      sim.fault({ kind: 'lost', op: 'identify' })
       sim.order({ by: 'op', order: 'switch', target: 'pve1', goal: 'cycle', reason: 'x', protected: false })
       sim.runFor(SECOND)
       sim.crash({ downMs: 30 * MINUTE })
       sim.runFor(HOUR)
-      demand(sim, sim.world.switchings.length === 0, 'nothing was switched')
+      demand(sim, sim.world.relayChanges.length === 0, 'nothing was switched')
     },
   },
   {
@@ -159,7 +159,7 @@ export const restartScenarios: readonly Scenario[] = [
     name: 'the outlet ends up on after a restart with an OFF in flight and the operation rolled back',
     run: (under) => {
       const sim = site(under)
-      sim.mishap({ kind: 'late', op: 'off', ms: 14_900 })
+      sim.fault({ kind: 'late', op: 'off', ms: 14_900 })
       sim.act({ kind: 'hang', host: 'pve1' })
       wait(sim, 3 * MINUTE, 'the OFF is out', () => operationOf(sim, 'pve1')?.outlets[0]?.offCommittedAt !== undefined)
       sim.runFor(SECOND)
@@ -176,7 +176,7 @@ export const restartScenarios: readonly Scenario[] = [
     name: 'the result of a command from before the restart changes nothing',
     run: (under) => {
       const sim = site(under)
-      sim.mishap({ kind: 'lost', op: 'off' })
+      sim.fault({ kind: 'lost', op: 'off' })
       sim.act({ kind: 'hang', host: 'pve1' })
       wait(sim, 3 * MINUTE, 'the OFF is out', () => operationOf(sim, 'pve1')?.outlets[0]?.offCommittedAt !== undefined)
       const old = Object.values(sim.state.commands).find(({ op }) => op === 'off')
@@ -209,7 +209,7 @@ export const restartScenarios: readonly Scenario[] = [
     run: (under) => {
       const sim = site(under)
       untilCut(sim)
-      sim.crash({ downMs: MINUTE, storeLost: true })
+      sim.crash({ downMs: MINUTE, stateLossReason: true })
       wait(sim, 2 * MINUTE, 'it is on', () => sim.isOn('strip', 0))
       wait(sim, MINUTE, 'the operation is done', () => sim.crumbs.length === 0)
       demand(sim, sim.has('breadcrumb-honoured') && sim.has('store-corrupt'), 'it is reported')
@@ -231,7 +231,7 @@ export const restartScenarios: readonly Scenario[] = [
         delete outlet.timer
       })
       sim.act({ kind: 'swap-identity', strip: 'strip', deviceId: 'ID-OTHER' })
-      sim.crash({ downMs: MINUTE, storeLost: true })
+      sim.crash({ downMs: MINUTE, stateLossReason: true })
       sim.runFor(20 * MINUTE)
       demand(sim, !sim.isOn('strip', 0) && sim.has('on-failed'), 'a stranger is not switched, and it is reported')
       sim.act({ kind: 'swap-identity', strip: 'strip', deviceId: 'ID-STRIP' })

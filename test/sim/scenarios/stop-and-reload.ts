@@ -35,7 +35,7 @@ export const stopAndReloadScenarios: readonly Scenario[] = [
     name: 'SIGTERM before the OFF drops the operation',
     run: (under) => {
       const sim = site(under)
-      sim.mishap({ kind: 'lost', op: 'identify' })
+      sim.fault({ kind: 'lost', op: 'identify' })
       sim.act({ kind: 'hang', host: 'pve1' })
       wait(sim, 3 * MINUTE, 'a cycle is planned', () => sim.has('cycle-planned', 'pve1'))
       sim.stop()
@@ -57,11 +57,11 @@ export const stopAndReloadScenarios: readonly Scenario[] = [
       demand(holding, holding.isOn('strip', 3), 'the new one was never touched')
       demand(
         holding,
-        holding.world.switchings.every(({ outlet }) => outlet === 0),
+        holding.world.relayChanges.every(({ outlet }) => outlet === 0),
         'not even for a moment',
       )
       const planned = site(under)
-      planned.mishap({ kind: 'lost', op: 'identify' })
+      planned.fault({ kind: 'lost', op: 'identify' })
       planned.act({ kind: 'hang', host: 'pve1' })
       wait(planned, 3 * MINUTE, 'a cycle is planned', () => planned.has('cycle-planned', 'pve1'))
       planned.reload(policy)
@@ -81,7 +81,7 @@ export const stopAndReloadScenarios: readonly Scenario[] = [
         wait(sim, 12 * MINUTE, 'it is on', () => sim.isOn('strip', 0))
         wait(sim, MINUTE, 'the operation is done', () => sim.crumbs.length === 0)
         const early = site(under)
-        early.mishap({ kind: 'lost', op: 'identify' })
+        early.fault({ kind: 'lost', op: 'identify' })
         early.act({ kind: 'hang', host: 'pve1' })
         wait(early, 3 * MINUTE, 'a cycle is planned', () => early.has('cycle-planned', 'pve1'))
         early.reload(policy)

@@ -30,7 +30,7 @@ export const stormScenarios: readonly Scenario[] = [
       const sim = site(under, stormSetup())
       for (const name of ['pve1', 'pve2', 'pve3']) sim.act({ kind: 'hang', host: name })
       sim.runFor(29 * MINUTE)
-      demand(sim, sim.world.switchings.length === 0 && sim.has('storm'), 'no host is cycled, and it is reported')
+      demand(sim, sim.world.relayChanges.length === 0 && sim.has('storm'), 'no host is cycled, and it is reported')
       demand(sim, sim.count('recovery-held') === 3, 'each hold is reported')
       wait(sim, 5 * MINUTE, 'one canary is tried', () => !sim.isOn('strip', 0))
       demand(sim, sim.isOn('strip', 1) && sim.isOn('strip', 2) && sim.has('storm-canary'), 'one')
@@ -50,7 +50,7 @@ export const stormScenarios: readonly Scenario[] = [
       for (const name of ['pve1', 'pve2', 'pve3']) sim.act({ kind: 'hang', host: name })
       sim.act({ kind: 'gateway-down' })
       sim.runFor(2 * HOUR)
-      demand(sim, sim.world.switchings.length === 0, 'none is tried blindly')
+      demand(sim, sim.world.relayChanges.length === 0, 'none is tried blindly')
     },
   },
   {
@@ -109,10 +109,10 @@ export const stormScenarios: readonly Scenario[] = [
       sim.pause(5 * MINUTE, true)
       for (const name of ['pve1', 'pve2', 'pve3']) sim.act({ kind: 'heal', host: name })
       sim.runFor(HOUR)
-      const before = sim.world.switchings.length
+      const before = sim.world.relayChanges.length
       for (const name of ['pve1', 'pve2', 'pve3']) sim.act({ kind: 'hang', host: name })
       sim.runFor(25 * MINUTE)
-      demand(sim, sim.world.switchings.length === before, 'it waits its half hour again')
+      demand(sim, sim.world.relayChanges.length === before, 'it waits its half hour again')
     },
   },
 ]

@@ -1,4 +1,4 @@
-import { activeUpdateRun } from '../../../src/core/queries/live-update.ts'
+import { activeUpdateRun } from '../../../src/core/queries/active-update.ts'
 import type { Site } from './site.ts'
 
 /** Changes and events that show that a feature has really acted. */

@@ -1,6 +1,6 @@
 import type { OperatorRequest } from '../../../src/core/state/types.ts'
 import type { Action } from '../../../src/lab/world/index.ts'
-import type { GuestRequest } from '../../../src/ports/patching.ts'
+import type { PatchGuestRequest } from '../../../src/ports/patching.ts'
 import type { Setting } from './judge.ts'
 import { HANGING, type Mode, PATCHED } from './layout.ts'
 import { MINUTE_MS, type Site } from './site.ts'
@@ -9,14 +9,14 @@ export const BY = 'anna'
 
 export function hang(site: Site, host: string): void {
   if (site.world.hosts.some(({ name, state }) => name === host && state !== 'up')) return
-  site.judge.mishap(host)
+  site.judge.fault(host)
   site.act({ kind: 'hang', host })
 }
 
 /** A careful person reboots a node only while all are up. */
 export function reboot(site: Site, host: string): void {
   if (!isQuiet(site)) return
-  site.judge.mishap(host)
+  site.judge.fault(host)
   site.act({ kind: 'reboot', host })
 }
 
@@ -86,7 +86,7 @@ export async function patch(site: Site, forMs: number, fails: boolean): Promise<
   await report(snapshot === undefined || fails ? 'failed' : 'updated')
 }
 
-export function askPatching(site: Site, request: GuestRequest) {
+export function askPatching(site: Site, request: PatchGuestRequest) {
   return site.ask(`patch ${request.action}`, async (daemon) => (await daemon.patching()).act(request))
 }
 
@@ -135,7 +135,7 @@ export async function setByHand(site: Site, setting: Setting, forMs?: number): P
 export function takeBack(site: Site, setting: Setting): void {
   const { judge } = site
   if (!isQuiet(site) || !judge.settings().includes(setting) || !judge.byHand.delete(setting)) return
-  if (setting.startsWith('HA')) judge.mishap()
+  if (setting.startsWith('HA')) judge.fault()
   turn(site, setting, false)
 }
 

@@ -56,7 +56,7 @@ export class Judge {
   }
 
   /** Records that something other than the watchdog has taken a node down or armed HA. */
-  mishap(node?: string): void {
+  fault(node?: string): void {
     this.#mishapsMs.push(this.#site.time.nowMs)
     if (node !== undefined) this.#loseGuestsOf(node)
   }
@@ -91,11 +91,11 @@ export class Judge {
   }
 
   /** Checks the world after each of its changes. */
-  look(): void {
-    for (const { name, quorate, quorumSinceMs, running, selfFences = 0 } of this.#site.cluster.nodes) {
+  inspect(): void {
+    for (const { name, quorate, quorumSinceMs, running, selfFenceCount = 0 } of this.#site.cluster.nodes) {
       if (running && !quorate) this.#quorumLostMs.set(name, quorumSinceMs)
-      if (selfFences === (this.#fences.get(name) ?? 0)) continue
-      this.#fences.set(name, selfFences)
+      if (selfFenceCount === (this.#fences.get(name) ?? 0)) continue
+      this.#fences.set(name, selfFenceCount)
       this.#loseGuestsOf(name)
       const lostMs = this.#quorumLostMs.get(name) ?? 0
       if (this.#mishapsMs.some((atMs) => atMs >= lostMs - UNSEEN_MS)) this.#site.note(`WORLD ${name} fences itself`)

@@ -1,5 +1,5 @@
 import { expect, test } from 'vitest'
-import { HOLDS } from '../../../src/core/actions/holds.ts'
+import { HOLD_RULES_BY_PURPOSE } from '../../../src/core/actions/holds.ts'
 import { ActionRunner } from '../../../src/engine/actions/runner.ts'
 import type { Action } from '../../../src/ports/actions.ts'
 import { play } from './night.ts'
@@ -46,13 +46,13 @@ const MUTANTS: readonly Mutant[] = [
   {
     name: 'missed guests are started in dry-run',
     story: 'a missed guest is started only after dry-run has ended',
-    mutate: without(HOLDS['missed-start'], 'dry-run'),
+    mutate: without(HOLD_RULES_BY_PURPOSE['missed-start'], 'dry-run'),
     fault: /^changed in dry-run: POST \S+104\/status\/start/,
   },
   {
     name: 'a hung VM is reset during a pause',
     story: 'a hung VM is reset only after the pause has ended',
-    mutate: without(HOLDS['guest-recovery'], 'pause'),
+    mutate: without(HOLD_RULES_BY_PURPOSE['guest-recovery'], 'pause'),
     fault: /^changed during pause/,
   },
   {

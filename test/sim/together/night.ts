@@ -1,5 +1,5 @@
 import assert from 'node:assert/strict'
-import { activeUpdateRun } from '../../../src/core/queries/live-update.ts'
+import { activeUpdateRun } from '../../../src/core/queries/active-update.ts'
 import { activePowerOutage } from '../../../src/core/queries/supply.ts'
 import { seededRandom } from '../../e2e/site/seeded-random.ts'
 import * as episodes from './episodes.ts'

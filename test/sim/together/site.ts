@@ -1,11 +1,11 @@
 import type { RunningDaemon } from '../../../src/app/daemon.ts'
 import type { Event } from '../../../src/core/state/types.ts'
 import type { Lab } from '../../../src/lab/servers/lab.ts'
+import { NodeWallClock } from '../../../src/lab/servers/pve/node-wall-clock.ts'
 import { PveApi } from '../../../src/lab/servers/pve/pve-api.ts'
-import { NodeWallClock } from '../../../src/lab/servers/pve/wall.ts'
 import { SimulatedNodes } from '../../../src/lab/servers/simulated-nodes.ts'
 import type { Cluster, Strip, Ups } from '../../../src/lab/world/index.ts'
-import { type Action, act, advanceTo, createWorld, type World } from '../../../src/lab/world/index.ts'
+import { type Action, advanceTo, applyLabAction, createWorld, type World } from '../../../src/lab/world/index.ts'
 import { seededRandom } from '../../e2e/site/seeded-random.ts'
 import { Timeline } from '../pair/machine.ts'
 import { Coverage } from './coverage.ts'
@@ -52,13 +52,16 @@ export class Site {
       nowMs: () => this.time.nowMs,
       catchUp: () => this.#catchUp(),
       changed: () => this.#changed(),
-      act: async (action: Action) => act(world, action),
+      act: async (action: Action) => applyLabAction(world, action),
       onChange: (watcher: () => void) => this.#watchers.push(watcher),
     }
     this.nodes = new SimulatedNodes(lab as unknown as Lab)
     this.watchdog = new Watchdog(this, seededRandom(seed))
     const wall = new NodeWallClock(this.watchdog.machine.now().wallMs, 0, 1)
-    this.api = new PveApi({ ...lab, wall }, { delays: { refusedLoginMs: 0, unreachableMs: 0, lockMs: 0 } })
+    this.api = new PveApi(
+      { ...lab, wall },
+      { delays: { loginFailureDelayMs: 0, unreachableNodeDelayMs: 0, lockMs: 0 } },
+    )
   }
 
   /** Advances time by `ms`, or until `isOver` holds. Returns whether it holds. */
@@ -83,7 +86,7 @@ export class Site {
   }
 
   act(action: Action): boolean {
-    const result = this.atThisMoment(() => act(this.world, action))
+    const result = this.atThisMoment(() => applyLabAction(this.world, action))
     if (result.ok) this.note(`WORLD ${result.sentence}`)
     this.#changed()
     return result.ok
@@ -150,7 +153,7 @@ export class Site {
   #changed(): void {
     for (const watcher of this.#watchers) watcher()
     this.#mountLate()
-    this.judge.look()
+    this.judge.inspect()
     if (!this.ups.output && this.watchdog.daemon !== undefined) {
       this.kill(MINUTE_MS)
       this.watchdog.machine.reboot()

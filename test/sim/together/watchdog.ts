@@ -5,7 +5,7 @@ import { join } from 'node:path'
 import { createComponents, type DaemonComponents } from '../../../src/app/assemble.ts'
 import { loadConfiguration } from '../../../src/app/configuration/load.ts'
 import { RunningDaemon } from '../../../src/app/daemon.ts'
-import { UpsPoller } from '../../../src/clients/nut/unit-poll.ts'
+import { UpsPoller } from '../../../src/clients/nut/ups-poller.ts'
 import { Endpoint } from '../../../src/clients/proxmox/api/endpoint.ts'
 import { icmp } from '../../../src/drivers/probes/icmp.ts'
 import { openBreadcrumbFolder } from '../../../src/store/breadcrumbs.ts'
@@ -70,10 +70,10 @@ export class Watchdog {
       store: opened.store,
       breadcrumbs: openBreadcrumbFolder(stateDirectory),
       nodeAccess: wires.ssh(),
-      assembly: await this.#assemble(),
-      reassemble: async () => ({
+      components: await this.#assemble(),
+      reloadComponents: async () => ({
         ok: true,
-        assembly: await this.#assemble(),
+        components: await this.#assemble(),
         recordApplied: () => ({ ok: true, sentence: '' }),
       }),
       onFatal: (sentence) => this.#site.fault(`the watchdog gave up: ${sentence}`),

@@ -1,13 +1,13 @@
 import type { IncomingMessage, ServerResponse } from 'node:http'
 import { gunzipSync } from 'node:zlib'
-import { readingOf } from '../../../src/clients/nut/reading.ts'
-import type { UpsPoller } from '../../../src/clients/nut/unit-poll.ts'
+import { buildUpsReading } from '../../../src/clients/nut/reading.ts'
+import type { UpsPoller } from '../../../src/clients/nut/ups-poller.ts'
 import type { CallOptions, Endpoint } from '../../../src/clients/proxmox/api/endpoint.ts'
-import { classifyErrorResponse } from '../../../src/clients/proxmox/api/refusals.ts'
+import { classifyErrorResponse } from '../../../src/clients/proxmox/api/errors.ts'
 import { type ApiRequest, encodeRequest, formatApiRequest } from '../../../src/clients/proxmox/api/request.ts'
 import type { ApiFailure } from '../../../src/core/cluster/types.ts'
 import { LAB_API_TOKEN } from '../../../src/lab/servers/pve/options.ts'
-import { nutVariables } from '../../../src/lab/servers/upsd/variables.ts'
+import { buildNutVariables } from '../../../src/lab/servers/upsd/variables.ts'
 import {
   isStripReachable,
   type Outlet,
@@ -68,11 +68,15 @@ export class Wires {
   }
 
   /** Stands in for `UpsPoller.look`. */
-  readUps(): ReturnType<UpsPoller['look']> {
+  readUps(): ReturnType<UpsPoller['inspect']> {
     const { world, ups } = this.#site
     return this.#read(() => {
-      const variables = nutVariables(world, ups)
-      return readingOf({ ups: ups.name, at: this.clock.now(), connection: 1 }, variables['ups.status'] ?? '', variables)
+      const variables = buildNutVariables(world, ups)
+      return buildUpsReading(
+        { ups: ups.name, at: this.clock.now(), connection: 1 },
+        variables['ups.status'] ?? '',
+        variables,
+      )
     })
   }
 
@@ -109,7 +113,7 @@ export class Wires {
         const real = nodes.shell(cluster)
         return {
           ...real,
-          look: (...args) => this.#read(() => real.look(...args)),
+          inspect: (...args) => this.#read(() => real.inspect(...args)),
           act: (node, act, signal) => this.#change(`ssh ${node} ${act}`, () => real.act(node, act, signal)),
         }
       },
@@ -128,7 +132,7 @@ export class Wires {
     const reach = <T>(work: () => T): DeviceOutcome<T> =>
       isStripReachable(world, strip)
         ? { ok: true, value: work() }
-        : { ok: false, error: { code: 'unreachable', sentence: 'No route.', mayHaveLanded: false } }
+        : { ok: false, error: { code: 'unreachable', sentence: 'No route.', mayHaveTakenEffect: false } }
     const turn = (outlet: string, on: boolean) =>
       this.#change(`outlet ${outletOf(outlet).hosts[0]?.name} ${on ? 'on' : 'off'}`, () =>
         reach(() => {

@@ -32,7 +32,7 @@ const MUTANTS: readonly (Mutant & { readonly first: string })[] = [
   },
   {
     name: 'a power failure does not wait for dpkg',
-    edits: edit('ups/hosts/shut-down.ts', 'if (awaitsUpgrade(edit, host)) return', ''),
+    edits: edit('ups/hosts/shutdown.ts', 'if (isWaitingForUpgrade(edit, host)) return', ''),
     first: 'a power failure lets dpkg finish',
   },
   {

@@ -1,8 +1,8 @@
 import fc from 'fast-check'
 import { expect, test } from 'vitest'
-import { hasStopped } from '../../../src/core/queries/live-update.ts'
-import { NEW_KERNEL } from '../../../src/lab/world/host-inside.ts'
+import { hasUpdateStopped } from '../../../src/core/queries/active-update.ts'
 import type { Action } from '../../../src/lab/world/index.ts'
+import { NEW_KERNEL } from '../../../src/lab/world/package-system.ts'
 import { realCore } from '../core.ts'
 import { MINUTE, SECOND } from '../setup.ts'
 import { demandRestored } from './safety.ts'
@@ -30,7 +30,7 @@ const MISHAPS = {
   'the QDevice is lost': (night, { forMs }) =>
     forAWhile(night, forMs, { kind: 'qdevice-down' }, { kind: 'qdevice-up' }),
   'a kernel is bad': (night, { host }) => Object.assign(night.inside(host), { newKernelHangs: true }),
-  'the operator aborts': (night) => hasStopped(night.run) || night.order('abort'),
+  'the operator aborts': (night) => hasUpdateStopped(night.run) || night.order('abort'),
 } satisfies Record<string, (night: UpdateNight, details: Details) => unknown>
 
 /** These faults are no reason to alert anyone. */
@@ -68,11 +68,11 @@ test(
         const { sim } = night
         for (const mishap of mishaps)
           sim.at(sim.nowMs + mishap.atMs, () => night.run.ended || MISHAPS[mishap.what](night, mishap))
-        const isCalled = () => hasStopped(night.run) || RETURN_ALERTS.some((name) => sim.inbox.fires(name))
+        const isCalled = () => hasUpdateStopped(night.run) || RETURN_ALERTS.some((name) => sim.inbox.fires(name))
         night.until('an end', () => night.run.ended !== undefined || isCalled())
         mornings[night.run.ended === undefined ? 'stopped' : 'ended'] += 1
         if (night.run.ended !== undefined) demandAllRuns(night)
-        else if (hasStopped(night.run)) {
+        else if (hasUpdateStopped(night.run)) {
           expect(
             mishaps.filter(({ what }) => !HARMLESS.includes(what)),
             night.run.paused?.sentence,

@@ -1,27 +1,27 @@
 import { readGuestConfig } from '../../../src/clients/proxmox/reading/guest-config.ts'
-import { readMigrationConstraints, readVolumes } from '../../../src/clients/proxmox/reading/mobility.ts'
+import { readMigrationConstraints, readVolumes } from '../../../src/clients/proxmox/reading/migration-constraints.ts'
 import { readReplication } from '../../../src/clients/proxmox/reading/replication.ts'
 import { readResources } from '../../../src/clients/proxmox/reading/resources.ts'
 import { readStorage } from '../../../src/clients/proxmox/reading/storage.ts'
-import { readCeph } from '../../../src/core/cluster/ceph-status.ts'
+import { parseCephStatus } from '../../../src/core/cluster/ceph-status.ts'
 import { buildClusterModel } from '../../../src/core/cluster/model.ts'
 import type { ClusterModel } from '../../../src/core/cluster/model-types.ts'
 import { extractFailureReason } from '../../../src/core/cluster/task-log.ts'
 import type { GuestConfig, NodeView } from '../../../src/core/cluster/types.ts'
-import { compileHaRules, confinedNodesOf } from '../../../src/core/placement/ha-rules.ts'
+import { compileHaRules, getAllowedNodes } from '../../../src/core/placement/ha-rules.ts'
 import { failure } from '../../../src/core/result.ts'
 import type { ActionResult, ClusterAction } from '../../../src/core/state/features/cluster-actions.ts'
 import type { HostObservation, MigrationConstraints } from '../../../src/core/state/features/update-observation.ts'
-import type { UpdateClusterSources } from '../../../src/core/updates/site.ts'
-import { ResultWithEffect } from '../../../src/lab/servers/pve/call.ts'
+import type { UpdateClusterSources } from '../../../src/core/updates/cluster-state.ts'
+import { ResultWithEffect } from '../../../src/lab/servers/pve/api-call.ts'
 import { NO_PVE_FAULTS } from '../../../src/lab/servers/pve/faults.ts'
+import { PveHttpError } from '../../../src/lab/servers/pve/http-error.ts'
+import { NodeWallClock } from '../../../src/lab/servers/pve/node-wall-clock.ts'
 import { ALL_PRIVILEGES, DEFAULT_PVE_DELAYS } from '../../../src/lab/servers/pve/options.ts'
-import { PveHttpError } from '../../../src/lab/servers/pve/refusal.ts'
 import { findRoute, type Route } from '../../../src/lab/servers/pve/routes.ts'
-import { NodeWallClock } from '../../../src/lab/servers/pve/wall.ts'
 import { stepCluster } from '../../../src/lab/world/cluster/step.ts'
-import { isNodeReachable } from '../../../src/lab/world/host-inside.ts'
 import type { Cluster, ClusterNode, Guest } from '../../../src/lab/world/index.ts'
+import { isNodeReachable } from '../../../src/lab/world/package-system.ts'
 import { readNode } from '../cluster/world-views.ts'
 import { SECOND, WALL_START } from '../setup.ts'
 import type { Simulation } from '../simulation.ts'
@@ -70,7 +70,7 @@ export class ProxmoxSide {
       (each) => isNodeReachable(each) && !this.unasked.includes(each.name),
     )) {
       const get = (path: string) => (node.quorate ? this.#call(node, 'GET', path) : undefined)
-      const ceph = this.cluster.cephFlags && readCeph(get('/cluster/ceph/status'))
+      const ceph = this.cluster.cephFlags && parseCephStatus(get('/cluster/ceph/status'))
       const isListed = Object.values(views).some(({ resources }) => resources !== undefined)
       views[node.name] = {
         ...readNode(this.#sim.world, this.cluster, node, at),
@@ -84,23 +84,23 @@ export class ProxmoxSide {
   }
 
   /** Other nodes forward the call, so a node needs no endpoint for it. */
-  ownStorages(): UpdateClusterSources['ownStorages'] {
+  storagesByNode(): UpdateClusterSources['storagesByNode'] {
     const nodes = this.cluster.nodes.filter((node) => isNodeReachable(node) && !this.storageHangsOn.includes(node.name))
     return Object.fromEntries(
       nodes.map((node) => [node.name, readStorage(this.#call(node, 'GET', `/nodes/${node.name}/storage`))]),
     )
   }
 
-  mobility({ id, type, vmid, node, snapshots }: Guest): HostObservation['mobility'][string] {
+  migrationConstraints({ id, type, vmid, node, snapshots }: Guest): HostObservation['migrationConstraints'][string] {
     const get = (path: string) => this.#call(this.node(node), 'GET', path)
     try {
       const [config, precheck] = [get(`/nodes/${node}/${id}/config`), get(`/nodes/${node}/${id}/migrate`)]
       const mobility = readMigrationConstraints(config, precheck) as MigrationConstraints
       const volumes = readVolumes(type, [config], type === 'lxc' ? snapshots.map(() => config) : [], precheck)
-      const confinedTo = confinedNodesOf(
+      const haAllowedNodes = getAllowedNodes(
         compileHaRules({ rules: get('/cluster/ha/rules') }).get(`${type === 'lxc' ? 'ct' : 'vm'}:${vmid}`),
       )
-      return { ok: true, value: { ...mobility, volumes, confinedTo } }
+      return { ok: true, value: { ...mobility, volumes, haAllowedNodes } }
     } catch (error) {
       return failure('rejected', messageOf(error))
     }
@@ -139,7 +139,7 @@ export class ProxmoxSide {
     const route = routes.get(verb + path) ?? (findRoute(verb, path) as Route)
     routes.set(verb + path, route)
     const { cluster } = this
-    const parameters = { ...given, ...route.inPath }
+    const parameters = { ...given, ...route.pathParameters }
     return route.answer({ ...CALL, world: this.#sim.world, cluster, node, version: cluster.version, parameters })
   }
 }

@@ -1,5 +1,5 @@
 import { expect } from 'vitest'
-import { MAX_ATTEMPTS } from '../../../src/core/updates/run-edit.ts'
+import { MAX_ATTEMPTS } from '../../../src/core/updates/run-editor.ts'
 import { MINUTE } from '../setup.ts'
 import type { Stories } from './stories.ts'
 import type { UpdateNight } from './update-night.ts'

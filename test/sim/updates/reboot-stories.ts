@@ -1,5 +1,5 @@
 import { expect } from 'vitest'
-import { NEW_KERNEL, OLD_KERNEL } from '../../../src/lab/world/host-inside.ts'
+import { NEW_KERNEL, OLD_KERNEL } from '../../../src/lab/world/package-system.ts'
 import { MINUTE } from '../setup.ts'
 import type { Stories } from './stories.ts'
 
@@ -92,7 +92,7 @@ export const rebootStories: Stories = {
 
   'without a one-shot boot entry the plan says so, and the host is cycled only once'(open) {
     const night = open(CYCLES)
-    Object.assign(night.inside('pve1'), { noOneShot: 'GRUB cannot write to LVM', newKernelHangs: true })
+    Object.assign(night.inside('pve1'), { oneShotUnsupportedReason: 'GRUB cannot write to LVM', newKernelHangs: true })
     expect(night.plan().hosts[0]?.ifRebootHangs).toMatch(/You would need the console to go back .* LVM/)
     expect(night.order('run').stops('reboot-hung').sim.count('cycle-done')).toBe(1)
   },

@@ -1,5 +1,5 @@
 import { expect } from 'vitest'
-import { NEW_KERNEL } from '../../../src/lab/world/host-inside.ts'
+import { NEW_KERNEL } from '../../../src/lab/world/package-system.ts'
 import { HOUR, MINUTE } from '../setup.ts'
 import type { Stories } from './stories.ts'
 
@@ -140,7 +140,7 @@ export const runStories: Stories = {
   'an observation that is stale or predates a request is not used for decisions'(open) {
     const night = open().order('run', PVE1).reaches('pve1', 'rebooting')
     const { id: run, turn } = night.run
-    const observation = night.look([{ host: 'pve1', cluster: 'main', mobility: false }])
+    const observation = night.inspect([{ host: 'pve1', cluster: 'main', migrationConstraints: false }])
     night.order('pause').order('resume').sim.deliver({ kind: 'update-observation', run, turn, observation })
     night.order('pause').sim.runFor(3 * MINUTE)
     night.order('resume').sim.deliver({ kind: 'update-observation', run, turn: night.run.turn, observation })

@@ -1,12 +1,12 @@
 import { expect, test } from 'vitest'
-import { activeUpdateRun, currentHost } from '../../../src/core/queries/live-update.ts'
+import { activeUpdateRun, currentHost } from '../../../src/core/queries/active-update.ts'
 import { Draft } from '../../../src/core/state/draft.ts'
 import type { HostFacts } from '../../../src/core/state/features/update-host.ts'
 import type { UpdateClusterState, UpdateNode } from '../../../src/core/state/features/update-observation.ts'
 import type { HostStep, UpdateRun } from '../../../src/core/state/features/updates.ts'
-import { roundOf } from '../../../src/core/state/initial.ts'
+import { getRoundState } from '../../../src/core/state/initial.ts'
 import type { Input, State } from '../../../src/core/state/types.ts'
-import type { At } from '../../../src/core/time.ts'
+import type { Instant } from '../../../src/core/time.ts'
 import { stepUpdates } from '../../../src/core/updates/step.ts'
 import { powerCyclingState } from '../../faces/situation.ts'
 import { realCore } from '../core.ts'
@@ -18,7 +18,7 @@ import { UpdateNight } from './update-night.ts'
 type Moment = {
   readonly state: State
   readonly input: Extract<Input, { kind: 'update-observation' }>
-  readonly now: At
+  readonly now: Instant
 }
 type Change = (moment: Moment) => unknown
 
@@ -41,7 +41,9 @@ function replay({ state, input, now }: Omit<Moment, 'input'> & { input: Input })
   const draft = new Draft(state, now)
   stepUpdates(draft, input)
   const run = runOf(draft.state)
-  const sent = draft.decision().effects.flatMap((each) => (each.kind === 'update-action' ? [each.action.work.do] : []))
+  const sent = draft
+    .toDecision()
+    .effects.flatMap((each) => (each.kind === 'update-action' ? [each.action.work.do] : []))
   return { sent, step: stepOf(draft.state), code: (run.paused ?? run.waiting)?.code, run }
 }
 
@@ -70,7 +72,7 @@ function changed(decision: Decision, change: Change): Moment {
   return moment
 }
 
-const siteOf = ({ input }: Moment) => input.observation.sites.main!
+const siteOf = ({ input }: Moment) => input.observation.clusterStates.main!
 const site = (facts: Partial<UpdateClusterState>) => (at: Moment) => Object.assign(siteOf(at), facts)
 const node = (facts: Partial<UpdateNode>, names = ['pve2']) => {
   return (at: Moment) => siteOf(at).nodes.map((each) => names.includes(each.node) && Object.assign(each, facts))
@@ -91,7 +93,7 @@ const IN_THE_CLUSTER: [string, string, Change][] = [
   ['a node is offline', 'node-offline', node({ online: false })],
   ['a node is shutting down', 'node-stopping', node({ stopping: true })],
   ['another node is in maintenance', 'maintenance', node({ inMaintenance: true })],
-  ['the nodes disagree', 'split-brain-risk', site({ doubt: 'pve2 does not see pve3.' })],
+  ['the nodes disagree', 'split-brain-risk', site({ uncertaintyReason: 'pve2 does not see pve3.' })],
   ['HA is busy', 'ha-transition', (at) => Object.assign(siteOf(at).ha, { busy: 'HA is fencing pve3.' })],
   ['Ceph is not healthy', 'ceph', site({ ceph: { noout: true, troubles: ['OSD_DOWN'] } })],
   ['the state of the UPS is unknown', 'ups-unknown', supply('unknown')],
@@ -99,7 +101,7 @@ const IN_THE_CLUSTER: [string, string, Change][] = [
   [
     'etcd does not confirm the leader',
     'not-leader',
-    ({ state }) => Object.assign(roundOf(state), { pair: { refusal: 'etcd is not responding.' } }),
+    ({ state }) => Object.assign(getRoundState(state), { pair: { refusal: 'etcd is not responding.' } }),
   ],
 ]
 
@@ -140,7 +142,7 @@ test('a host is not begun if the window has closed during its check', () => {
 })
 
 test.each<[string, Change]>([
-  ['the watchdog is stopping', ({ state }) => Object.assign(roundOf(state), { stopping: true })],
+  ['the watchdog is stopping', ({ state }) => Object.assign(getRoundState(state), { stopping: true })],
   ['the observation was made for another run', ({ input }) => Object.assign(input, { run: 'another' })],
 ])('no reboot is sent if %s', (_, change) => {
   expect(replay(changed('the reboot', change))).toMatchObject({ sent: [], step: 'rebooting' })

@@ -1,4 +1,4 @@
-import { updates } from '../../../src/config/schema/updates.ts'
+import { updatesSchema } from '../../../src/config/schema/updates.ts'
 import { stageSchema } from '../../../src/config/schema/ups.ts'
 import { DEFAULT_UPS } from '../../../src/config/testing/defaults.ts'
 import type { UpdatesPolicy } from '../../../src/core/state/features/updates.ts'
@@ -69,7 +69,7 @@ export function updateSite(options: SiteOptions): Setup {
       ),
       [device('strip', 6), ...(bmcOf === undefined ? [] : [BMC])],
       {
-        updates: updates.parse(written) as UpdatesPolicy,
+        updates: updatesSchema.parse(written) as UpdatesPolicy,
         ups: capacityWattHours === undefined ? undefined : upsOf(names),
       },
     ),

@@ -84,13 +84,13 @@ export const twoNodeStories: Stories = {
 
   'one of two nodes that comes back as a single node, without corosync, has not rejoined'(open) {
     const night = open(TWO).order('run', PVE1).reaches('pve1', 'booting')
-    const look = night.look.bind(night)
-    night.look = (wanted) => {
+    const look = night.inspect.bind(night)
+    night.inspect = (wanted) => {
       const observation = look(wanted)
-      const { main } = observation.sites
+      const { main } = observation.clusterStates
       return main === undefined
         ? observation
-        : { ...observation, sites: { main: { ...main, nodes: main.nodes.slice(0, 1) } } }
+        : { ...observation, clusterStates: { main: { ...main, nodes: main.nodes.slice(0, 1) } } }
     }
     expect(night.stops('not-member').actions).not.toContain(ARM)
   },

@@ -1,6 +1,6 @@
 import assert from 'node:assert/strict'
 import { minuteOfWeek } from '../../../src/app/alerting/local-time.ts'
-import { activeUpdateRun, currentHost, hasStopped } from '../../../src/core/queries/live-update.ts'
+import { activeUpdateRun, currentHost, hasUpdateStopped } from '../../../src/core/queries/active-update.ts'
 import type { ActionResult } from '../../../src/core/state/features/cluster-actions.ts'
 import type { ObservationRequest, UpdateObservation } from '../../../src/core/state/features/update-observation.ts'
 import type {
@@ -11,13 +11,13 @@ import type {
   UpdateRun,
 } from '../../../src/core/state/features/updates.ts'
 import type { Effect } from '../../../src/core/state/types.ts'
+import { buildUpdateClusterState } from '../../../src/core/updates/cluster-state.ts'
 import { forecastUpdate } from '../../../src/core/updates/forecast/forecast.ts'
-import { newRun } from '../../../src/core/updates/orders.ts'
-import { updateClusterStateOf } from '../../../src/core/updates/site.ts'
+import { createUpdateRun } from '../../../src/core/updates/orders.ts'
 import { nextObservationRequest } from '../../../src/core/updates/step.ts'
-import { powerPlanClusterOf } from '../../../src/core/ups/site.ts'
-import { SimulatedPackageSystem } from '../../../src/lab/world/host-inside.ts'
+import { toPowerPlanCluster } from '../../../src/core/ups/site.ts'
 import type { Guest } from '../../../src/lab/world/index.ts'
+import { SimulatedPackageSystem } from '../../../src/lab/world/package-system.ts'
 import { readUps } from '../../../src/lab/world/ups/read.ts'
 import type { Core } from '../core.ts'
 import { HOUR, SECOND } from '../setup.ts'
@@ -104,11 +104,11 @@ export class UpdateNight {
 
   plan(options: RunOptions = {}) {
     const { state } = this.sim
-    const made = newRun(state, options, 'plan', this.sim.now())
+    const made = createUpdateRun(state, options, 'plan', this.sim.now())
     assert(made.ok)
     const packages = { securityOnly: made.run.securityOnly }
-    const observation = this.look(
-      made.run.hosts.map(({ host, cluster }) => ({ host, cluster, packages, mobility: true })),
+    const observation = this.inspect(
+      made.run.hosts.map(({ host, cluster }) => ({ host, cluster, packages, migrationConstraints: true })),
     )
     return forecastUpdate({ ...made, state, observation, now: this.sim.now() })
   }
@@ -130,7 +130,7 @@ export class UpdateNight {
   }
 
   settles(): this {
-    return this.until('an end', () => this.run.ended !== undefined || hasStopped(this.run))
+    return this.until('an end', () => this.run.ended !== undefined || hasUpdateStopped(this.run))
   }
 
   /** Checks that the run finishes and that everything is restored. */
@@ -151,27 +151,33 @@ export class UpdateNight {
     return this
   }
 
-  look(wanted: ObservationRequest): UpdateObservation {
+  inspect(wanted: ObservationRequest): UpdateObservation {
     const at = this.sim.now()
-    const hosts = wanted.map(({ host, unit, packages, mobility: isAsked }) => {
+    const hosts = wanted.map(({ host, unit, packages, migrationConstraints: isAsked }) => {
       const guests = this.proxmox.cluster.guests.filter(({ node, running }) => isAsked && running && node === host)
-      const mobility = Object.fromEntries(guests.map((guest) => [guest.id, this.proxmox.mobility(guest)]))
+      const migrationConstraints = Object.fromEntries(
+        guests.map((guest) => [guest.id, this.proxmox.migrationConstraints(guest)]),
+      )
       const inside = this.inside(host)
       return [
         host,
-        { inspected: inside.inspect(unit), checked: packages && inside.check(packages.securityOnly), mobility },
+        {
+          inspected: inside.inspect(unit),
+          checked: packages && inside.check(packages.securityOnly),
+          migrationConstraints,
+        },
       ]
     })
     const sources = {
-      hostOf: (node: string) => node,
+      findHostName: (node: string) => node,
       ownAddresses: [OWN_ADDRESS],
-      readSince: at,
-      ownStorages: this.proxmox.ownStorages(),
+      freshnessCutoff: at,
+      storagesByNode: this.proxmox.storagesByNode(),
     }
-    const sites = wanted.length === 0 ? {} : { main: updateClusterStateOf(this.proxmox.model(), sources) }
+    const clusterStates = wanted.length === 0 ? {} : { main: buildUpdateClusterState(this.proxmox.model(), sources) }
     return {
       at,
-      sites,
+      clusterStates,
       hosts: Object.fromEntries(hosts),
       alerts: this.alerts,
       patching: this.patching,
@@ -194,7 +200,7 @@ export class UpdateNight {
       } as const
       sim.deliver({ kind: 'ups-read', readings: [reading] })
       const model = this.proxmox.model()
-      if (model.trusted) sim.deliver({ kind: 'power-site', site: powerPlanClusterOf(model, (node) => node) })
+      if (model.trusted) sim.deliver({ kind: 'power-site', site: toPowerPlanCluster(model, (node) => node) })
     }
   }
 
@@ -218,7 +224,7 @@ export class UpdateNight {
     const run = sim.running ? activeUpdateRun(sim.state) : undefined
     const wanted = run && nextObservationRequest(sim.state, run, sim.now())
     if (run === undefined || wanted === undefined) return
-    sim.deliver({ kind: 'update-observation', run: run.id, turn: run.turn, observation: this.look(wanted) })
+    sim.deliver({ kind: 'update-observation', run: run.id, turn: run.turn, observation: this.inspect(wanted) })
     if (activeUpdateRun(sim.state)?.turn !== run.turn) sim.at(sim.nowMs + 1, () => this.#show(looks + 1))
   }
 

@@ -7,8 +7,8 @@ import { readResources } from '../../../src/clients/proxmox/reading/resources.ts
 import { readClusterStatus } from '../../../src/clients/proxmox/reading/status.ts'
 import { readStorage } from '../../../src/clients/proxmox/reading/storage.ts'
 import { readVotes } from '../../../src/clients/proxmox/reading/votes.ts'
-import { FAILOVER_READINGS, failoverFactsOf } from '../../../src/core/checks/cluster/failover-readings.ts'
-import { clusterContext } from '../../../src/core/checks/frame/context.ts'
+import { buildFailoverFacts, FAILOVER_READINGS } from '../../../src/core/checks/cluster/failover-readings.ts'
+import { createClusterContext } from '../../../src/core/checks/frame/context.ts'
 import {
   type ReadingRecord,
   type ReadRequest,
@@ -16,26 +16,26 @@ import {
   readingKey,
   runReading,
 } from '../../../src/core/checks/frame/reading.ts'
-import { readCeph } from '../../../src/core/cluster/ceph-status.ts'
-import { peersViewFromModel } from '../../../src/core/cluster/feeds.ts'
+import { parseCephStatus } from '../../../src/core/cluster/ceph-status.ts'
 import { buildClusterModel } from '../../../src/core/cluster/model.ts'
+import { buildPeerViewFromModel } from '../../../src/core/cluster/peer-view.ts'
 import type { GuestConfig, NodeView } from '../../../src/core/cluster/types.ts'
 import { failure } from '../../../src/core/result.ts'
 import { Draft } from '../../../src/core/state/draft.ts'
 import { EMPTY_SNAPSHOT, initialState } from '../../../src/core/state/initial.ts'
 import type { HostPolicy } from '../../../src/core/state/policy.ts'
-import type { At } from '../../../src/core/time.ts'
-import type { WhatIf, WhatIfInput } from '../../../src/core/what-if/types.ts'
-import { whatIf } from '../../../src/core/what-if/what-if.ts'
+import type { Instant } from '../../../src/core/time.ts'
+import type { WhatIfInput, WhatIfResult } from '../../../src/core/what-if/types.ts'
+import { predictHostFailure } from '../../../src/core/what-if/what-if.ts'
 import { NO_PVE_FAULTS } from '../../../src/lab/servers/pve/faults.ts'
+import { PveHttpError } from '../../../src/lab/servers/pve/http-error.ts'
+import { NodeWallClock } from '../../../src/lab/servers/pve/node-wall-clock.ts'
 import { ALL_PRIVILEGES, DEFAULT_PVE_DELAYS } from '../../../src/lab/servers/pve/options.ts'
 import { checkParameters } from '../../../src/lab/servers/pve/parameters.ts'
-import { PveHttpError } from '../../../src/lab/servers/pve/refusal.ts'
 import { findRoute } from '../../../src/lab/servers/pve/routes.ts'
-import { NodeWallClock } from '../../../src/lab/servers/pve/wall.ts'
 import {
-  act,
   advanceTo,
+  applyLabAction,
   type Cluster,
   type ClusterNode,
   createWorld,
@@ -64,7 +64,7 @@ export class LabSite {
       const storage = this.cluster.storages.find((each) => each.name === name)
       if (storage !== undefined) storage.unmountedOn = { ...storage.unmountedOn, [node]: 0 }
     }
-    for (const action of before) assert(act(this.world, action).ok)
+    for (const action of before) assert(applyLabAction(this.world, action).ok)
     this.pass(6 * MINUTE)
   }
 
@@ -72,9 +72,9 @@ export class LabSite {
     advanceTo(this.world, this.world.nowMs + ms)
   }
 
-  predict(name: string, path?: Partial<WhatIfInput['path']>): WhatIf {
+  predict(name: string, path?: Partial<WhatIfInput['path']>): WhatIfResult {
     const input = this.input(path)
-    return whatIf(input, input.state.policy.hosts.find((each) => each.name === name) as HostPolicy)
+    return predictHostFailure(input, input.state.policy.hosts.find((each) => each.name === name) as HostPolicy)
   }
 
   input(path: Partial<WhatIfInput['path']> = {}): WhatIfInput {
@@ -85,7 +85,7 @@ export class LabSite {
       initialState(EMPTY_SNAPSHOT, policyOf(hosts, [device('strip', hosts.length)], { startupGraceMs: 0 }), now),
       now,
     )
-    const peers = peersViewFromModel(facts.model, hosts, path.ownAddresses ?? [], { views })
+    const peers = buildPeerViewFromModel(facts.model, hosts, path.ownAddresses ?? [], { views })
     draft.put('feeds', 'feeds', { key: 'feeds', peersConfigured: ['main'], peers: peers ? { main: peers } : {} })
     draft.put('devicesNow', 'strip', {
       device: 'strip',
@@ -112,25 +112,25 @@ export class LabSite {
   }
 
   read() {
-    const at: At = { wallMs: WALL_START + this.world.nowMs, monoMs: this.world.nowMs, bootId: 'boot' }
+    const at: Instant = { wallMs: WALL_START + this.world.nowMs, monoMs: this.world.nowMs, bootId: 'boot' }
     const running = this.cluster.nodes.filter((node) => node.running)
     const byNode = Object.fromEntries(running.map((node) => [node.name, this.#viewOf(node, at)]))
     const views = { cluster: 'main', unreached: {}, views: byNode }
     const model = buildClusterModel(views, at)
     const readings = new Map<string, ReadingRecord>()
     for (const reading of FAILOVER_READINGS) {
-      for (const node of reading.per === 'node' ? running : running.slice(0, 1)) {
-        const name = reading.per === 'node' ? node.name : ''
+      for (const node of reading.scope === 'node' ? running : running.slice(0, 1)) {
+        const name = reading.scope === 'node' ? node.name : ''
         const steps = runReading(reading, { node: name, now: at, clusters: [model] })
         let step = steps.next()
         while (!step.done) step = steps.next(this.get(node, step.value))
         if (step.value.ok) readings.set(readingKey(reading, name), { last: { value: step.value.value, at } })
       }
     }
-    return { views, readings, facts: failoverFactsOf(clusterContext(model, { readings })) }
+    return { views, readings, facts: buildFailoverFacts(createClusterContext(model, { readings })) }
   }
 
-  #viewOf(node: ClusterNode, at: At): NodeView {
+  #viewOf(node: ClusterNode, at: Instant): NodeView {
     const get = (path: string) => {
       const response = this.get(node, { path, params: path.includes('{node}') ? { node: node.name } : {} })
       return response.ok ? response.value : undefined
@@ -150,7 +150,7 @@ export class LabSite {
       resources: timed(readResources(get('/cluster/resources'))),
       storage: timed(readStorage(get('/nodes/{node}/storage'))),
       replication: timed(readReplication(get('/nodes/{node}/replication'))),
-      ceph: timed(readCeph(get('/cluster/ceph/status'))),
+      ceph: timed(parseCephStatus(get('/cluster/ceph/status'))),
       guests: timed(Object.fromEntries(configs)),
     }
   }
@@ -160,7 +160,7 @@ export class LabSite {
     const route = findRoute('GET', path)
     assert(route !== undefined, `the lab has no route for ${path}`)
     const { world, cluster } = this
-    const parameters = { ...(params as Record<string, string>), ...route.inPath }
+    const parameters = { ...(params as Record<string, string>), ...route.pathParameters }
     checkParameters(route.path, route.method, parameters, cluster.version)
     try {
       const data = route.answer({

@@ -1,7 +1,7 @@
 import { expect, test } from 'vitest'
-import type { WhatIf } from '../../../src/core/what-if/types.ts'
+import type { WhatIfResult } from '../../../src/core/what-if/types.ts'
 import { isCephWritable } from '../../../src/lab/world/cluster/ha-recovery.ts'
-import { act, type Guest } from '../../../src/lab/world/index.ts'
+import { applyLabAction, type Guest } from '../../../src/lab/world/index.ts'
 import { MINUTE } from '../setup.ts'
 import { LabSite } from './lab-site.ts'
 import { randomScenario } from './random-cluster.ts'
@@ -9,7 +9,7 @@ import { randomScenario } from './random-cluster.ts'
 const CLUSTERS = Number(process.env.WHAT_IF_CLUSTERS ?? 250)
 
 /** Lets the host fail and come back, and lists everything that the prediction got wrong. */
-function mistakesOf(site: LabSite, prediction: WhatIf): string[] {
+function mistakesOf(site: LabSite, prediction: WhatIfResult): string[] {
   const { world, cluster } = site
   const mistakes: string[] = []
   const check = (what: string, predicted: unknown, real: unknown) => {
@@ -28,13 +28,14 @@ function mistakesOf(site: LabSite, prediction: WhatIf): string[] {
       .sort()
       .join(),
   )
-  act(world, { kind: 'hang', host: prediction.host })
+  applyLabAction(world, { kind: 'hang', host: prediction.host })
   site.pass(30_000)
   check('quorum', prediction.quorum, others.some(({ quorate }) => quorate) ? 'holds' : 'lost')
   check('Ceph', prediction.ceph, cluster.cephFlags && (isCephWritable(cluster) ? 'writable' : 'blocked'))
   site.pass(10 * MINUTE)
   const quorumLine = prediction.lines.find(({ topic }) => topic === 'quorum')?.sentence ?? ''
-  for (const { name, selfFences = 0 } of others) check(`reset of ${name}`, quorumLine.includes(name), selfFences > 0)
+  for (const { name, selfFenceCount = 0 } of others)
+    check(`reset of ${name}`, quorumLine.includes(name), selfFenceCount > 0)
   const guestOf = (id: string) => cluster.guests.find((guest) => guest.id === id) as Guest
   for (const { id, outcome, target } of prediction.guests) {
     const { node } = guestOf(id)
@@ -42,10 +43,10 @@ function mistakesOf(site: LabSite, prediction: WhatIf): string[] {
     if (outcome !== 'uncertain') check(`${id} (${outcome}) runs`, outcome === 'restarts', running)
     if (outcome === 'restarts' && target !== undefined) check(`the node of ${id}`, target, node)
   }
-  act(world, { kind: 'heal', host: prediction.host })
-  act(world, { kind: 'hold-power-button', host: prediction.host })
+  applyLabAction(world, { kind: 'heal', host: prediction.host })
+  applyLabAction(world, { kind: 'hold-power-button', host: prediction.host })
   site.pass(MINUTE)
-  act(world, { kind: 'press-power-button', host: prediction.host })
+  applyLabAction(world, { kind: 'press-power-button', host: prediction.host })
   site.pass(10 * MINUTE)
   for (const { id, outcome } of prediction.guests) {
     if (outcome === 'waits' || outcome === 'stays-off')

@@ -1,14 +1,14 @@
 import { describe, expect, test } from 'vitest'
-import { whatIf as whatIfSchema } from '../../../src/api/what-if.ts'
+import { whatIfSchema } from '../../../src/api/what-if.ts'
 import { readFailoverFacts } from '../../../src/app/proxmox/failover-facts.ts'
 import { failoverFindings } from '../../../src/core/audit/failover-findings.ts'
 import type { AlertingDependency } from '../../../src/core/audit/types.ts'
 import { haRecovery } from '../../../src/core/checks/cluster/ha-recovery.ts'
-import { clusterContext } from '../../../src/core/checks/frame/context.ts'
+import { createClusterContext } from '../../../src/core/checks/frame/context.ts'
 import type { State } from '../../../src/core/state/types.ts'
-import { later } from '../../../src/core/time.ts'
-import type { WhatIf } from '../../../src/core/what-if/types.ts'
-import { whatIf, whatIfEachFails } from '../../../src/core/what-if/what-if.ts'
+import { addMs } from '../../../src/core/time.ts'
+import type { WhatIfResult } from '../../../src/core/what-if/types.ts'
+import { predictEachHostFailure, predictHostFailure } from '../../../src/core/what-if/what-if.ts'
 import type { ClusterSpec, GuestSpec } from '../../../src/lab/world/index.ts'
 import type { CheckSource } from '../../../src/ports/check-source.ts'
 import { HOUR, MINUTE } from '../setup.ts'
@@ -32,7 +32,7 @@ function siteWith(guests: readonly GuestSpec[], more: Partial<ClusterSpec> = {},
   })
 }
 
-const textOf = ({ lines }: WhatIf) => lines.map(({ sentence }) => sentence).join('\n')
+const textOf = ({ lines }: WhatIfResult) => lines.map(({ sentence }) => sentence).join('\n')
 const relying = (what: AlertingDependency['what'], name: string, address = '192.0.2.53') => ({
   what,
   name,
@@ -42,10 +42,10 @@ const relying = (what: AlertingDependency['what'], name: string, address = '192.
 const withConfig = (more: object) => (path: string, data: unknown) =>
   /\d\/config$/.test(path) ? { ...(data as object), ...more } : data
 
-function predictIn(site: LabSite, change: (state: State) => Partial<State>): WhatIf {
+function predictIn(site: LabSite, change: (state: State) => Partial<State>): WhatIfResult {
   const input = site.input()
   const state = { ...input.state, ...change(input.state) }
-  return whatIf({ ...input, state }, state.policy.hosts[1] as State['policy']['hosts'][number])
+  return predictHostFailure({ ...input, state }, state.policy.hosts[1] as State['policy']['hosts'][number])
 }
 
 describe('what-if', () => {
@@ -53,12 +53,12 @@ describe('what-if', () => {
     const site = siteWith([WEB, DB, { vmid: 103, name: 'app3', node: 'pve2', onboot: true }, DNS], { ceph: true })
     const input = site.input({ relied: [relying('name-server', '192.0.2.53')] })
     const outlets = ['strip/1']
-    const proofs = [{ at: later(input.now, -12.2 * 24 * HOUR), by: 'test', outlets, readyMs: 100_000 }] as const
+    const proofs = [{ at: addMs(input.now, -12.2 * 24 * HOUR), by: 'test', outlets, readyMs: 100_000 }] as const
     const state = { ...input.state, hosts: { pve2: { host: 'pve2', cycleTimes: [], provenOutlets: outlets, proofs } } }
     const before = JSON.stringify(state)
-    const all = whatIfEachFails({ ...input, state })
+    const all = predictEachHostFailure({ ...input, state })
     expect(JSON.stringify(state)).toBe(before)
-    expect(textOf(all[0] as WhatIf).split('\n')).toEqual([
+    expect(textOf(all[0] as WhatIfResult).split('\n')).toEqual([
       'The failure would be detected after 1 min 30 s, and the host would be power-cycled via strip/1 (verified 12 days ago). It would be back after about 13 min.',
       'The cluster would keep quorum.',
       'Corosync has only one link. If that network failed instead, pve2 would reset itself.',
@@ -217,10 +217,10 @@ describe('the predicted power cycle', () => {
     const site = siteWith([])
     const { now } = site.input()
     const outlets = ['strip/1']
-    const outcome = { ok: false, code: 'no-boot', sentence: '', at: later(now, -2 * HOUR) }
+    const outcome = { ok: false, code: 'no-boot', sentence: '', at: addMs(now, -2 * HOUR) }
     const run = { hosts: [{ host: 'pve2', proof: { outcome } }], ended: {} } as unknown as State['updateRuns'][string]
     const predict = (agoMs: number) => {
-      const proofs = [{ at: later(now, -agoMs), by: 'test', outlets }] as const
+      const proofs = [{ at: addMs(now, -agoMs), by: 'test', outlets }] as const
       const pve2 = { host: 'pve2', cycleTimes: [], provenOutlets: outlets, proofs }
       return predictIn(site, () => ({ hosts: { pve2 }, updateRuns: { run } }))
     }
@@ -228,7 +228,7 @@ describe('the predicted power cycle', () => {
     expect(predict(HOUR).lines[0]?.severity).toBe('ok')
   })
 
-  const codesOf = ({ recovery }: WhatIf) => [recovery.outcome, ...recovery.holds.map(({ code }) => code)]
+  const codesOf = ({ recovery }: WhatIfResult) => [recovery.outcome, ...recovery.holds.map(({ code }) => code)]
 
   test('a host is not power-cycled if its own guest runs the power device, unless HA restarts that guest', () => {
     const path = { relied: [relying('power-device', 'strip')] }
@@ -263,13 +263,16 @@ describe('the predicted power cycle', () => {
       ...each,
       views: { ...each.views, views: { pve2: each.views.views.pve2! } },
     }))
-    expect(codesOf(whatIf({ ...input, clusters }, input.state.policy.hosts[1]!))).toEqual(['blocked', 'peers-unknown'])
+    expect(codesOf(predictHostFailure({ ...input, clusters }, input.state.policy.hosts[1]!))).toEqual([
+      'blocked',
+      'peers-unknown',
+    ])
   })
 
   test('one of two nodes is power-cycled although only that node has reported the votes', () => {
     const input = siteWith([DNS], { nodes: NODES.slice(0, 2) }).input()
     Object.assign(input.clusters[0]!.views.views.pve1!, { votes: undefined })
-    expect(codesOf(whatIf(input, input.state.policy.hosts[1]!))).toEqual(['power-cycle'])
+    expect(codesOf(predictHostFailure(input, input.state.policy.hosts[1]!))).toEqual(['power-cycle'])
   })
 
   test('dry-run blocks the power cycle, and a start-up grace period only delays it', () => {
@@ -293,7 +296,7 @@ describe('a guest that HA could not restart', () => {
   const alert = haRecovery.alerts.PveHaUnrecoverable!
   const contextOf = (site: LabSite) => {
     const { facts, readings } = site.read()
-    return clusterContext(facts.model, { readings })
+    return createClusterContext(facts.model, { readings })
   }
 
   test('a guest that HA could not restart is a warning and an audit finding', () => {
@@ -323,7 +326,7 @@ describe('a guest that HA could not restart', () => {
       if (request.path.endsWith('/config')) asked.push(request.params?.vmid)
       return site.get(site.cluster.nodes[1]!, request)
     }
-    await readFailoverFacts({ get, grantCommand: () => '' }, facts.model, { polled: readings })
+    await readFailoverFacts({ get, grantCommand: () => '' }, facts.model, { polledReadings: readings })
     expect([asked.length, asked[0]]).toEqual([50, 900])
   })
 

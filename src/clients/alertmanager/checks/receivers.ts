@@ -1,5 +1,5 @@
-import { type AlertmanagerFinding, finding } from '../finding.ts'
-import { FILE_REJECTED } from '../grammar/notes.ts'
+import { type AlertmanagerFinding, buildConfigFinding } from '../finding.ts'
+import { FILE_REJECTED } from '../grammar/finding-collector.ts'
 import type { Check } from '../model.ts'
 import type { Receiver } from '../receivers.ts'
 import { flattenRoutes } from '../routes.ts'
@@ -14,7 +14,7 @@ export const checkRouteReceivers: Check = ({ route, receivers }) => {
       return [unquotedNullFinding(receiver.path.length > 2 ? 'the parent route' : 'nothing', entry)]
     if (name === undefined || name === '' || names.has(name)) return []
     return [
-      finding('error', 'receiver-undefined', receiver, {
+      buildConfigFinding('error', 'receiver-undefined', receiver, {
         sentence: `Receiver ${name} is not defined.`,
         why: FILE_REJECTED,
         remedy: 'Define the receiver in `receivers`, or use an existing receiver.',
@@ -23,29 +23,32 @@ export const checkRouteReceivers: Check = ({ route, receivers }) => {
   })
 }
 
-function unquotedNullFinding(inherited: string, entry: Parameters<typeof finding>[2]): AlertmanagerFinding {
-  return finding('warning', 'receiver-null', entry.get('receiver'), {
+function unquotedNullFinding(
+  inheritedFrom: string,
+  entry: Parameters<typeof buildConfigFinding>[2],
+): AlertmanagerFinding {
+  return buildConfigFinding('warning', 'receiver-null', entry.get('receiver'), {
     sentence: 'An unquoted null is not a valid receiver name.',
-    why: `YAML reads an unquoted null as an empty value, so the route inherits its receiver from ${inherited}.`,
+    why: `YAML reads an unquoted null as an empty value, so the route inherits its receiver from ${inheritedFrom}.`,
     remedy: 'Write receiver: "null", and quote the name in `receivers` too.',
   })
 }
 
 /** Checks that every receiver has a unique name, at least one integration and a route that uses it. */
 export const checkReceivers: Check = ({ route, receivers }) => {
-  const used = flattenRoutes(route)
+  const allRoutes = flattenRoutes(route)
   return receivers.flatMap((receiver, index) => {
     // The grammar check already reports a receiver that is not a map.
     if (receiver.name === '') return receiver.entry.isMap ? [unnamedReceiverFinding(receiver)] : []
     if (receivers.findIndex(({ name }) => name === receiver.name) !== index) return [duplicateReceiverFinding(receiver)]
-    const routes = used.filter((one) => one.receiver === receiver.name)
+    const routes = allRoutes.filter((candidate) => candidate.receiver === receiver.name)
     if (routes.length === 0) return route.entry.isMap ? [unusedReceiverFinding(receiver)] : []
     return receiver.integrations.length > 0 ? [] : [emptyReceiverFinding(receiver, routes.length)]
   })
 }
 
 function unnamedReceiverFinding({ entry }: Receiver): AlertmanagerFinding {
-  return finding('error', 'receiver-unnamed', entry, {
+  return buildConfigFinding('error', 'receiver-unnamed', entry, {
     sentence: 'A receiver has no name.',
     why: FILE_REJECTED,
     remedy: 'Give the receiver a name. If the name should be null, use quotes: name: "null".',
@@ -53,7 +56,7 @@ function unnamedReceiverFinding({ entry }: Receiver): AlertmanagerFinding {
 }
 
 function duplicateReceiverFinding({ entry, name }: Receiver): AlertmanagerFinding {
-  return finding('error', 'receiver-twice', entry.get('name'), {
+  return buildConfigFinding('error', 'receiver-twice', entry.get('name'), {
     sentence: `There are two receivers named ${name}.`,
     why: FILE_REJECTED,
     remedy: 'Merge the integrations of both receivers into one receiver.',
@@ -61,16 +64,16 @@ function duplicateReceiverFinding({ entry, name }: Receiver): AlertmanagerFindin
 }
 
 function unusedReceiverFinding({ entry, name }: Receiver): AlertmanagerFinding {
-  return finding('warning', 'receiver-unused', entry.get('name'), {
+  return buildConfigFinding('warning', 'receiver-unused', entry.get('name'), {
     sentence: `No route uses the receiver ${name}.`,
     why: 'This receiver never sends a notification.',
     remedy: 'Use the receiver in a route, or remove it.',
   })
 }
 
-function emptyReceiverFinding({ entry, name }: Receiver, routes: number): AlertmanagerFinding {
-  return finding('note', 'receiver-empty', entry.get('name'), {
-    sentence: `Receiver ${name} has no integrations, but ${routes === 1 ? 'one route uses' : `${routes} routes use`} it.`,
+function emptyReceiverFinding({ entry, name }: Receiver, routeCount: number): AlertmanagerFinding {
+  return buildConfigFinding('note', 'receiver-empty', entry.get('name'), {
+    sentence: `Receiver ${name} has no integrations, but ${routeCount === 1 ? 'one route uses' : `${routeCount} routes use`} it.`,
     why: 'Alerts routed to this receiver are silently dropped.',
     remedy: 'If this is unintended, check the routes that use the receiver.',
   })

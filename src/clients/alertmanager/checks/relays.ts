@@ -1,5 +1,5 @@
-import { hostOf, isRelayHookUrl, looksLikeLoadBalancer, redactedUrl, relayHookUrl } from '../address.ts'
-import { type AlertmanagerFinding, finding } from '../finding.ts'
+import { buildRelayHookUrl, getUrlHost, isRelayHookUrl, looksLikeLoadBalancer, redactUrl } from '../address.ts'
+import { type AlertmanagerFinding, buildConfigFinding } from '../finding.ts'
 import {
   type AlertmanagerModel,
   type Check,
@@ -12,7 +12,9 @@ import { matchRoutes } from '../routes.ts'
 
 /** Reports whether a webhook posts to a relay, judging by its path or by the list of known relay hosts. */
 export function postsToRelay({ options }: Pick<AlertmanagerModel, 'options'>, { url }: Webhook): boolean {
-  return url !== undefined && (isRelayHookUrl(url) || options.relays.some((relay) => hostOf(relay) === hostOf(url)))
+  return (
+    url !== undefined && (isRelayHookUrl(url) || options.relays.some((relay) => getUrlHost(relay) === getUrlHost(url)))
+  )
 }
 
 /**
@@ -21,19 +23,21 @@ export function postsToRelay({ options }: Pick<AlertmanagerModel, 'options'>, { 
  */
 export const checkRelayRedundancy: Check = (model) => {
   const { receivers, root, webhooks, options } = model
-  const relayed = receivers.flatMap((receiver) => {
+  const relayHookGroups = receivers.flatMap((receiver) => {
     const hooks = webhooks.filter((hook) => hook.receiver === receiver && postsToRelay(model, hook))
     return hooks.length === 0 ? [] : [hooks]
   })
-  if (relayed.length === 0) return Array.isArray(root.get('receivers').value) ? [noRelayFinding(model)] : []
-  const missing = options.relays.filter((relay) => !webhooks.some(({ url = '' }) => hostOf(url) === hostOf(relay)))
-  const absent = missing.map((relay) =>
-    finding(
+  if (relayHookGroups.length === 0) return Array.isArray(root.get('receivers').value) ? [noRelayFinding(model)] : []
+  const missingRelays = options.relays.filter(
+    (relay) => !webhooks.some(({ url = '' }) => getUrlHost(url) === getUrlHost(relay)),
+  )
+  const missingRelayFindings = missingRelays.map((relay) =>
+    buildConfigFinding(
       'warning',
       'no-relay',
       root.get('receivers'),
       {
-        sentence: `No receiver posts to ${redactedUrl(relayHookUrl(relay))}.`,
+        sentence: `No receiver posts to ${redactUrl(buildRelayHookUrl(relay))}.`,
         why: 'This relay gets no alerts from this Alertmanager.',
         remedy: 'Add an entry for this relay to `webhook_configs`, next to the entry for the other relay.',
       },
@@ -41,37 +45,37 @@ export const checkRelayRedundancy: Check = (model) => {
     ),
   )
   return [
-    ...relayed
+    ...relayHookGroups
       .filter((hooks) => distinctHosts(hooks).size === 1 && !reachesSecondRelay(model, hooks))
       .map(singleRelayFinding),
-    ...absent,
+    ...missingRelayFindings,
   ]
 }
 
 /** Reports whether the same alerts reach a second relay through another receiver, as `continue: true` allows. */
 function reachesSecondRelay(model: AlertmanagerModel, hooks: readonly Webhook[]): boolean {
-  const ways = [deadManLabels(model.options), SAMPLE_CRITICAL_LABELS, SAMPLE_WARNING_LABELS]
+  const receiverLists = [deadManLabels(model.options), SAMPLE_CRITICAL_LABELS, SAMPLE_WARNING_LABELS]
     .map((labels) => matchRoutes(model.route, labels).map(({ receiver }) => receiver))
     .filter((receivers) => hooks.some(({ receiver }) => receivers.includes(receiver.name)))
   const relays = model.webhooks.filter((hook) => postsToRelay(model, hook))
   return (
-    ways.length > 0 &&
-    ways.every(
+    receiverLists.length > 0 &&
+    receiverLists.every(
       (receivers) => distinctHosts(relays.filter(({ receiver }) => receivers.includes(receiver.name))).size > 1,
     )
   )
 }
 
 function distinctHosts(hooks: readonly Webhook[]): ReadonlySet<string> {
-  return new Set(hooks.map(({ url = '' }) => hostOf(url)))
+  return new Set(hooks.map(({ url = '' }) => getUrlHost(url)))
 }
 
 function singleRelayFinding(hooks: readonly Webhook[]): AlertmanagerFinding {
   const [hook] = hooks as readonly [Webhook, ...Webhook[]]
   const url = hook.url ?? ''
-  const twice = hooks.length > 1 ? ', although it has several entries for that relay' : ''
-  return finding('warning', 'one-relay', webhookUrlEntry(hook), {
-    sentence: `Receiver ${hook.receiver.name} posts to only one relay (${redactedUrl(url)})${twice}.`,
+  const duplicateNote = hooks.length > 1 ? ', although it has several entries for that relay' : ''
+  return buildConfigFinding('warning', 'one-relay', webhookUrlEntry(hook), {
+    sentence: `Receiver ${hook.receiver.name} posts to only one relay (${redactUrl(url)})${duplicateNote}.`,
     why: looksLikeLoadBalancer(url)
       ? 'The URL looks like a load balancer: each alert reaches only one relay, and is lost if that relay fails.'
       : 'If that relay goes down, you will get no notifications, and alerts that fire and resolve during the outage will be lost.',
@@ -81,9 +85,9 @@ function singleRelayFinding(hooks: readonly Webhook[]): AlertmanagerFinding {
 }
 
 function noRelayFinding({ root, options }: AlertmanagerModel): AlertmanagerFinding {
-  const wanted = options.relays.length > 0
-  return finding(
-    wanted ? 'warning' : 'note',
+  const expectsRelay = options.relays.length > 0
+  return buildConfigFinding(
+    expectsRelay ? 'warning' : 'note',
     'no-relay',
     root.get('receivers'),
     {

@@ -1,6 +1,6 @@
 import type { YamlEntry } from '../entry.ts'
-import { type AlertmanagerFinding, finding } from '../finding.ts'
-import { FILE_REJECTED } from '../grammar/notes.ts'
+import { type AlertmanagerFinding, buildConfigFinding } from '../finding.ts'
+import { FILE_REJECTED } from '../grammar/finding-collector.ts'
 import type { Check } from '../model.ts'
 import { flattenRoutes, type Route } from '../routes.ts'
 
@@ -9,7 +9,7 @@ export const checkRootRoute: Check = ({ route }) => {
   if (!route.entry.isMap) return []
   const findings: AlertmanagerFinding[] = []
   const reportError = (entry: YamlEntry, sentence: string, remedy: string) =>
-    findings.push(finding('error', 'root-invalid', entry, { sentence, why: FILE_REJECTED, remedy }))
+    findings.push(buildConfigFinding('error', 'root-invalid', entry, { sentence, why: FILE_REJECTED, remedy }))
   if (route.receiver === '') {
     reportError(
       route.entry,
@@ -42,9 +42,9 @@ export const checkRootRoute: Check = ({ route }) => {
 export const checkUnreachableRoutes: Check = ({ route }) =>
   flattenRoutes(route).flatMap(({ routes }) => {
     const catchAll = routes.findIndex((child) => child.matchers.length === 0 && !child.goOn)
-    const unreached = catchAll < 0 ? [] : routes.slice(catchAll + 1)
-    return unreached.map(({ entry }) =>
-      finding('warning', 'route-unreached', entry, {
+    const unreachableRoutes = catchAll < 0 ? [] : routes.slice(catchAll + 1)
+    return unreachableRoutes.map(({ entry }) =>
+      buildConfigFinding('warning', 'route-unreached', entry, {
         sentence: 'This route is unreachable.',
         why: 'An earlier route has no matchers, so it matches every alert.',
         remedy: 'Move the earlier route to the end, or give it a matcher or `continue: true`.',
@@ -58,25 +58,27 @@ export const checkTimeIntervals: Check = ({ root, route }) => {
     .flatMap((key) => root.get(key).items())
     .map((entry) => entry.get('name'))
     .filter((entry) => (entry.text() ?? '') !== '')
-  const known = new Set(names.map((entry) => entry.text()))
-  const twice = names.filter((entry, index) => names.slice(0, index).some((other) => other.text() === entry.text()))
-  return [...twice.map(duplicateIntervalFinding), ...undefinedIntervals(route, known)]
+  const definedNames = new Set(names.map((entry) => entry.text()))
+  const duplicates = names.filter((entry, index) =>
+    names.slice(0, index).some((other) => other.text() === entry.text()),
+  )
+  return [...duplicates.map(duplicateIntervalFinding), ...findUndefinedIntervals(route, definedNames)]
 }
 
 function duplicateIntervalFinding(entry: YamlEntry): AlertmanagerFinding {
-  return finding('error', 'time-interval-twice', entry, {
+  return buildConfigFinding('error', 'time-interval-twice', entry, {
     sentence: `There are two time intervals named ${entry.text()}.`,
     why: FILE_REJECTED,
     remedy: 'Merge the two definitions into one time interval.',
   })
 }
 
-function undefinedIntervals(route: Route, known: ReadonlySet<string | undefined>): AlertmanagerFinding[] {
+function findUndefinedIntervals(route: Route, definedNames: ReadonlySet<string | undefined>): AlertmanagerFinding[] {
   return flattenRoutes(route)
-    .flatMap(intervalNames)
-    .filter((entry) => !known.has(entry.text()))
+    .flatMap(listIntervalReferences)
+    .filter((entry) => !definedNames.has(entry.text()))
     .map((entry) =>
-      finding('error', 'time-interval-undefined', entry, {
+      buildConfigFinding('error', 'time-interval-undefined', entry, {
         sentence: `The time interval ${entry.text() ?? 'named here'} is not defined.`,
         why: FILE_REJECTED,
         remedy: 'Define the time interval in `time_intervals`.',
@@ -84,7 +86,7 @@ function undefinedIntervals(route: Route, known: ReadonlySet<string | undefined>
     )
 }
 
-function intervalNames({ entry }: Route): YamlEntry[] {
+function listIntervalReferences({ entry }: Route): YamlEntry[] {
   return ['mute_time_intervals', 'active_time_intervals'].flatMap((key) => entry.get(key).items())
 }
 
@@ -98,7 +100,7 @@ export const checkRepeatInterval: Check = ({ route }) =>
     .filter(({ repeatIntervalMs, groupIntervalMs }) => repeatIntervalMs === groupIntervalMs)
     .map(({ entry }) => {
       const repeat = entry.get('repeat_interval')
-      return finding(
+      return buildConfigFinding(
         'warning',
         'repeat-equals-group',
         repeat.isPresent ? repeat : entry.get('group_interval'),

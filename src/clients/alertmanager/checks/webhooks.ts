@@ -1,5 +1,5 @@
-import { findIncompatibleService, type IncompatibleService, likelyRedirectReason, redactedUrl } from '../address.ts'
-import { type AlertmanagerFinding, finding } from '../finding.ts'
+import { findIncompatibleService, type IncompatibleService, likelyRedirectReason, redactUrl } from '../address.ts'
+import { type AlertmanagerFinding, buildConfigFinding } from '../finding.ts'
 import { isTemplated } from '../go/template.ts'
 import { allMatch } from '../matcher.ts'
 import { type AlertmanagerModel, type Check, SAMPLE_WARNING_LABELS } from '../model.ts'
@@ -14,16 +14,16 @@ export const checkSendResolved: Check = (model) =>
       .filter(({ entry }) => entry.get('send_resolved').flag() === false)
       .filter(() => !isOnlyDeadMansSwitch(model, receiver))
       .map(({ entry, kind }) => {
-        const relay = model.webhooks.some(
+        const isRelay = model.webhooks.some(
           (hook) => hook.entry.path.join() === entry.path.join() && postsToRelay(model, hook),
         )
-        return finding(
-          relay ? 'error' : 'warning',
+        return buildConfigFinding(
+          isRelay ? 'error' : 'warning',
           'send-resolved-off',
           entry.get('send_resolved'),
           {
             sentence: `The ${kind} integration in ${receiver.name} is not notified when an alert is resolved.`,
-            why: relay
+            why: isRelay
               ? 'The relay will treat the alert as firing forever, and will keep escalating it and sending reminders.'
               : 'Recipients cannot tell whether a problem has been fixed.',
             remedy: 'Set send_resolved: true.',
@@ -35,15 +35,15 @@ export const checkSendResolved: Check = (model) =>
 
 /** Reports whether the receiver serves only as a dead man's switch, which does not need resolved notifications. */
 function isOnlyDeadMansSwitch({ route, options }: AlertmanagerModel, receiver: Receiver): boolean {
-  const routes = flattenRoutes(route).filter((one) => one.receiver === receiver.name)
-  const others = matchRoutes(route, SAMPLE_WARNING_LABELS)
+  const routes = flattenRoutes(route).filter((candidate) => candidate.receiver === receiver.name)
+  const warningRoutes = matchRoutes(route, SAMPLE_WARNING_LABELS)
   return (
     routes.length > 0 &&
     routes.every(
-      (one) =>
-        one.matchers.some(({ name, value }) => name === 'alertname' && value === options.deadMan) &&
-        allMatch(one.matchers, { alertname: options.deadMan, severity: 'none' }) &&
-        !others.includes(one),
+      (candidate) =>
+        candidate.matchers.some(({ name, value }) => name === 'alertname' && value === options.deadMan) &&
+        allMatch(candidate.matchers, { alertname: options.deadMan, severity: 'none' }) &&
+        !warningRoutes.includes(candidate),
     )
   )
 }
@@ -54,7 +54,7 @@ export const checkTruncation: Check = (model) =>
     .filter(({ entry }) => Number(entry.get('max_alerts').text() ?? 0) > 0)
     .map((hook) => {
       const limit = hook.entry.get('max_alerts')
-      return finding(
+      return buildConfigFinding(
         postsToRelay(model, hook) ? 'error' : 'warning',
         'alerts-truncated',
         limit,
@@ -72,15 +72,15 @@ export const checkWebhookUrls: Check = ({ webhooks }) =>
   webhooks.flatMap((hook) => {
     const { url } = hook
     if (url === undefined || !URL.canParse(url) || !/^https?:\/\//i.test(url) || isTemplated(url)) return []
-    const deaf = findIncompatibleService(url)
-    if (deaf !== undefined) return [incompatibleServiceFinding(hook, deaf)]
-    const suspicion = likelyRedirectReason(url)
-    if (suspicion === undefined) return []
-    const follows = hook.httpConfig.get('follow_redirects').flag() !== false
+    const service = findIncompatibleService(url)
+    if (service !== undefined) return [incompatibleServiceFinding(hook, service)]
+    const redirectReason = likelyRedirectReason(url)
+    if (redirectReason === undefined) return []
+    const followsRedirects = hook.httpConfig.get('follow_redirects').flag() !== false
     return [
-      finding('warning', 'url-may-redirect', webhookUrlEntry(hook), {
-        sentence: `${redactedUrl(url)} may respond with a redirect: ${suspicion}.`,
-        why: follows
+      buildConfigFinding('warning', 'url-may-redirect', webhookUrlEntry(hook), {
+        sentence: `${redactUrl(url)} may respond with a redirect: ${redirectReason}.`,
+        why: followsRedirects
           ? 'Alertmanager follows redirects, and most of them (301, 302, 303) turn the POST into an empty GET that counts as delivered, so the alert is silently lost.'
           : 'Alertmanager does not follow the redirect, so every notification fails.',
         remedy: 'Use the final URL. Run with `--probe` to test it.',
@@ -92,7 +92,7 @@ function incompatibleServiceFinding(
   { entry, receiver }: Webhook,
   { what, answer, remedy }: IncompatibleService,
 ): AlertmanagerFinding {
-  return finding('error', 'url-takes-none', entry.get('url'), {
+  return buildConfigFinding('error', 'url-takes-none', entry.get('url'), {
     sentence: `A webhook in receiver ${receiver.name} posts to ${what}.`,
     why: `${answer}, so no notifications will be delivered.`,
     remedy,
@@ -102,14 +102,14 @@ function incompatibleServiceFinding(
 /** Checks that a redirect causes a visible error. By default, Alertmanager follows redirects. */
 export const checkFollowRedirects: Check = (model) =>
   model.webhooks.flatMap((hook) => {
-    const follow = hook.httpConfig.get('follow_redirects')
-    const flag = follow.flag()
+    const followEntry = hook.httpConfig.get('follow_redirects')
+    const flag = followEntry.flag()
     if (flag === false || (flag === undefined && !postsToRelay(model, hook))) return []
     return [
-      finding(
+      buildConfigFinding(
         'warning',
         'follows-redirects',
-        flag === true ? follow : hook.entry,
+        flag === true ? followEntry : hook.entry,
         {
           sentence: `Alertmanager follows redirects for ${hook.receiver.name}${flag === true ? '' : ', which is the default'}.`,
           why: 'A 301, 302 or 303 redirect turns the POST into an empty GET that counts as delivered, so the alert is silently lost.',

@@ -34,32 +34,33 @@ export function isClassEscape(text: string): boolean {
 }
 
 /** Translates a character class. `source` starts after the `[`, and the length includes the closing bracket. */
-export function characterClass(source: string): RegExpFragment {
+export function translateCharacterClass(source: string): RegExpFragment {
   const negated = source.startsWith('^')
-  let at = negated ? 1 : 0
+  let position = negated ? 1 : 0
   let text = ''
-  const first = at
-  while (!(source.startsWith(']', at) && at > first)) {
-    if (at >= source.length) throw new InvalidRegExpError('a closing bracket is missing')
-    const rest = source.slice(at)
-    const named = posixClass(rest) ?? (/^\\[dDsSwWpP]/.test(rest) ? translateEscape(rest.slice(1), 1) : undefined)
-    if (named !== undefined) {
-      text += `[${named.text}]`
-      at += named.length
+  const first = position
+  while (!(source.startsWith(']', position) && position > first)) {
+    if (position >= source.length) throw new InvalidRegExpError('a closing bracket is missing')
+    const rest = source.slice(position)
+    const namedClass =
+      translatePosixClass(rest) ?? (/^\\[dDsSwWpP]/.test(rest) ? translateEscape(rest.slice(1), 1) : undefined)
+    if (namedClass !== undefined) {
+      text += `[${namedClass.text}]`
+      position += namedClass.length
       continue
     }
     const from = parseClassCharacter(rest)
-    at += from.length
-    const isRange = source.startsWith('-', at) && source.length > at + 1 && source[at + 1] !== ']'
-    const to = isRange ? parseClassCharacter(source.slice(at + 1)) : from
-    if (isRange) at += 1 + to.length
+    position += from.length
+    const isRange = source.startsWith('-', position) && source.length > position + 1 && source[position + 1] !== ']'
+    const to = isRange ? parseClassCharacter(source.slice(position + 1)) : from
+    if (isRange) position += 1 + to.length
     if (to.codePoint < from.codePoint) throw new InvalidRegExpError('a character range is reversed')
     text += `${escapeCodePoint(from.codePoint)}-${escapeCodePoint(to.codePoint)}`
   }
-  return { text: `[${negated ? '^' : ''}${text}]`, length: at + 1 }
+  return { text: `[${negated ? '^' : ''}${text}]`, length: position + 1 }
 }
 
-function posixClass(rest: string): RegExpFragment | undefined {
+function translatePosixClass(rest: string): RegExpFragment | undefined {
   const end = rest.startsWith('[:') ? rest.indexOf(':]', 2) : -1
   if (end < 0) return undefined
   const name = rest.slice(2, end)
@@ -83,22 +84,22 @@ function parseClassCharacter(rest: string): { readonly codePoint: number; readon
  * Translates an escape sequence, given the text after its backslash. The result is either a single character or the
  * content of a character class. `before` is added to the returned source length.
  */
-export function translateEscape(rest: string, before = 0): RegExpFragment {
+export function translateEscape(rest: string, prefixLength = 0): RegExpFragment {
   const letter = rest[0] ?? ''
-  const perl = /^[dsw]$/i.test(letter) ? PERL_CLASSES[letter.toLowerCase()] : undefined
-  if (perl !== undefined) {
-    return { text: letter === letter.toLowerCase() ? perl : `^${perl}`, length: 1 + before }
+  const perlClass = /^[dsw]$/i.test(letter) ? PERL_CLASSES[letter.toLowerCase()] : undefined
+  if (perlClass !== undefined) {
+    return { text: letter === letter.toLowerCase() ? perlClass : `^${perlClass}`, length: 1 + prefixLength }
   }
   if (letter === 'p' || letter === 'P') {
-    const { text, length } = unicodeClass(rest)
-    return { text, length: length + before }
+    const { text, length } = translateUnicodeClass(rest)
+    return { text, length: length + prefixLength }
   }
   const { codePoint, length } = parseEscapedCharacter(rest)
-  return { text: escapeCodePoint(codePoint), length: length + before }
+  return { text: escapeCodePoint(codePoint), length: length + prefixLength }
 }
 
 /** Translates a general category (one or two letters) or a script, such as `pL`, `p{Greek}` or `P{^Lu}`. */
-function unicodeClass(rest: string): RegExpFragment {
+function translateUnicodeClass(rest: string): RegExpFragment {
   const found = /^[pP](?:\{(\^?)([^}]*)\}|([^{]))/u.exec(rest)
   const name = found?.[2] ?? found?.[3] ?? ''
   const negated = (rest[0] === 'P') !== (found?.[1] === '^')

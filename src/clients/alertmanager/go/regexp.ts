@@ -1,5 +1,11 @@
 import type { Result } from '../../../core/result.ts'
-import { characterClass, escapeCodePoint, InvalidRegExpError, isClassEscape, translateEscape } from './regexp-class.ts'
+import {
+  escapeCodePoint,
+  InvalidRegExpError,
+  isClassEscape,
+  translateCharacterClass,
+  translateEscape,
+} from './regexp-class.ts'
 
 /**
  * A translated Go regular expression. `test` is undefined if Go accepts the expression but it cannot be translated.
@@ -19,11 +25,11 @@ const TEXT_END = '(?![\\s\\S])'
  * `syntax.Perl`) and translates piece by piece, because JavaScript accepts syntax that Go rejects, such as look-ahead.
  */
 export function compileGoRegExp(source: string): GoRegExp {
-  const reader = new GoRegExpParser(`^(?:${source})$`)
+  const parser = new GoRegExpParser(`^(?:${source})$`)
   try {
-    const body = reader.whole()
-    const expression = reader.strange ? undefined : tryCompile(body)
-    return { ok: true, since: reader.since, test: expression && ((text) => expression.test(text)) }
+    const body = parser.whole()
+    const expression = parser.unsupported ? undefined : tryCompile(body)
+    return { ok: true, since: parser.since, test: expression && ((text) => expression.test(text)) }
   } catch (error) {
     if (error instanceof InvalidRegExpError) return { ok: false, sentence: error.message }
     if (error instanceof RangeError) return { ok: false, sentence: 'it is nested too deeply' }
@@ -47,7 +53,7 @@ class GoRegExpParser {
   /** The first Alertmanager version that accepts the whole expression. */
   since: string | undefined
   /** Whether the expression uses syntax that Go accepts but this parser does not translate. */
-  strange = false
+  unsupported = false
   readonly #source: string
   readonly #groupNames = new Set<string>()
   #position = 0
@@ -64,59 +70,60 @@ class GoRegExpParser {
   }
 
   /** Parses alternatives up to the end of the source or the closing parenthesis. */
-  #parseAlternatives(given: Flags): RegExpTerm {
+  #parseAlternatives(initialFlags: Flags): RegExpTerm {
     if (++this.#depth > MAX_DEPTH) throw new InvalidRegExpError('it is nested too deeply')
-    let flags = given
-    const ways: RegExpTerm[][] = [[]]
-    let repeated = false
+    let flags = initialFlags
+    const alternatives: RegExpTerm[][] = [[]]
+    let followsRepetition = false
     while (this.#position < this.#source.length && !this.#peek(')')) {
-      const pieces = ways.at(-1) as RegExpTerm[]
+      const pieces = alternatives.at(-1) as RegExpTerm[]
       if (this.#consume('|')) {
-        ways.push([])
-        repeated = false
+        alternatives.push([])
+        followsRepetition = false
         continue
       }
       const repetition = this.#parseRepetition()
       if (repetition !== undefined) {
-        if (repeated) throw new InvalidRegExpError('it has two repetition operators in a row')
+        if (followsRepetition) throw new InvalidRegExpError('it has two repetition operators in a row')
         pieces.push(this.#applyRepetition(pieces.pop(), repetition))
-        repeated = true
+        followsRepetition = true
         continue
       }
-      repeated = false
-      const set = this.#parseFlagGroup(flags)
-      if (set === undefined) pieces.push(...this.#parseTerms(flags))
+      followsRepetition = false
+      const newFlags = this.#parseFlagGroup(flags)
+      if (newFlags === undefined) pieces.push(...this.#parseTerms(flags))
       else {
-        flags = set
+        flags = newFlags
         // In Go, a repetition operator after a flag group such as `(?i)` applies to the expression before that group.
-        if (/^(?:[*+?]|\{\d+(?:,\d*)?\})/.test(this.#remainingSource())) this.strange = true
+        if (/^(?:[*+?]|\{\d+(?:,\d*)?\})/.test(this.#remainingSource())) this.unsupported = true
       }
     }
     this.#depth -= 1
-    const times = Math.max(1, ...ways.flat().map((piece) => piece.times))
-    return { text: ways.map((pieces) => pieces.map(({ text }) => text).join('')).join('|'), times }
+    const times = Math.max(1, ...alternatives.flat().map((piece) => piece.times))
+    return { text: alternatives.map((pieces) => pieces.map(({ text }) => text).join('')).join('|'), times }
   }
 
-  #parseRepetition(): { readonly text: string; readonly maxTimes: number } | undefined {
+  #parseRepetition(): { readonly text: string; readonly maxRepetitions: number } | undefined {
     const found = /^(?:[*+?]|\{(0|[1-9]\d*)(?:(,)(0|[1-9]\d*)?)?\})/.exec(this.#remainingSource())
     if (found === null) return undefined
     const [text, from, comma, to] = found
     this.#position += text.length
     const lazy = this.#consume('?') ? '?' : ''
-    if (from === undefined) return { text: text + lazy, maxTimes: 1 }
+    if (from === undefined) return { text: text + lazy, maxRepetitions: 1 }
     const [min, max] = [Number(from), comma === undefined ? Number(from) : Number(to ?? from)]
     if (min > MAX_REPEAT || max > MAX_REPEAT || min > max)
       throw new InvalidRegExpError(`${text} is not a valid repetition`)
-    return { text: text + lazy, maxTimes: Math.max(1, max) }
+    return { text: text + lazy, maxRepetitions: Math.max(1, max) }
   }
 
   #applyRepetition(
     piece: RegExpTerm | undefined,
-    { text, maxTimes }: { readonly text: string; readonly maxTimes: number },
+    { text, maxRepetitions }: { readonly text: string; readonly maxRepetitions: number },
   ): RegExpTerm {
     if (piece === undefined) throw new InvalidRegExpError(`there is nothing before ${text} to repeat`)
-    const times = piece.times * maxTimes
-    if (maxTimes > 1 && times > MAX_REPEAT) throw new InvalidRegExpError('its nested repetition counts exceed 1000')
+    const times = piece.times * maxRepetitions
+    if (maxRepetitions > 1 && times > MAX_REPEAT)
+      throw new InvalidRegExpError('its nested repetition counts exceed 1000')
     return { text: `(?:${piece.text})${text}`, times }
   }
 
@@ -130,23 +137,23 @@ class GoRegExpParser {
 
   #parseTerms(flags: Flags): RegExpTerm[] {
     if (this.#peek('(')) return [this.#parseGroup(flags)]
-    const one = (text: string) => [{ text: flags.i ? `(?i:${text})` : text, times: 1 }]
+    const toTerms = (text: string) => [{ text: flags.i ? `(?i:${text})` : text, times: 1 }]
     const next = this.#next()
-    if (next === '.') return one(flags.s ? '[\\s\\S]' : '[^\\n]')
-    if (next === '^') return one(flags.m ? '(?<![^\\n])' : TEXT_START)
-    if (next === '$') return one(flags.m ? '(?![^\\n])' : TEXT_END)
+    if (next === '.') return toTerms(flags.s ? '[\\s\\S]' : '[^\\n]')
+    if (next === '^') return toTerms(flags.m ? '(?<![^\\n])' : TEXT_START)
+    if (next === '$') return toTerms(flags.m ? '(?![^\\n])' : TEXT_END)
     if (next === '[') {
-      const { text, length } = characterClass(this.#remainingSource())
+      const { text, length } = translateCharacterClass(this.#remainingSource())
       this.#position += length
-      return one(text)
+      return toTerms(text)
     }
-    if (next !== '\\') return one(escapeCodePoint(next.codePointAt(0) as number))
-    return this.#parseEscape(one)
+    if (next !== '\\') return toTerms(escapeCodePoint(next.codePointAt(0) as number))
+    return this.#parseEscape(toTerms)
   }
 
-  #parseEscape(one: (text: string) => RegExpTerm[]): RegExpTerm[] {
-    if (this.#consume('A')) return one(TEXT_START)
-    if (this.#consume('z')) return one(TEXT_END)
+  #parseEscape(toTerms: (text: string) => RegExpTerm[]): RegExpTerm[] {
+    if (this.#consume('A')) return toTerms(TEXT_START)
+    if (this.#consume('z')) return toTerms(TEXT_END)
     // In Go, word boundaries consider only ASCII letters. JavaScript's `i` flag would add other letters.
     if (this.#consume('b')) return [{ text: '\\b', times: 1 }]
     if (this.#consume('B')) return [{ text: '\\B', times: 1 }]
@@ -154,31 +161,31 @@ class GoRegExpParser {
       const end = this.#source.indexOf('\\E', this.#position)
       const literal = this.#source.slice(this.#position, end < 0 ? undefined : end)
       this.#position = end < 0 ? this.#source.length : end + 2
-      return [...literal].flatMap((character) => one(escapeCodePoint(character.codePointAt(0) as number)))
+      return [...literal].flatMap((character) => toTerms(escapeCodePoint(character.codePointAt(0) as number)))
     }
     const { text, length } = translateEscape(this.#remainingSource())
     this.#position += length
-    return one(isClassEscape(text) ? `[${text}]` : text)
+    return toTerms(isClassEscape(text) ? `[${text}]` : text)
   }
 
   #parseGroup(flags: Flags): RegExpTerm {
     const opening = /^\((?:\?(?:(P)?<([^>]*)>|([imsU]*)(?:(-)([imsU]+))?:))?/.exec(this.#remainingSource()) ?? ['(']
-    const [text, python, name, on, , off] = opening
+    const [text, isPythonSyntax, name, on, , off] = opening
     if (text === '(' && this.#remainingSource().startsWith('(?'))
       throw new InvalidRegExpError(`${describeGroupOperator(this.#remainingSource())} is not supported`)
     this.#position += text.length
-    if (name !== undefined) this.#registerGroupName(name, python !== undefined)
+    if (name !== undefined) this.#registerGroupName(name, isPythonSyntax !== undefined)
     const inner = this.#parseAlternatives(applyFlags(flags, on, off))
     if (!this.#consume(')')) throw new InvalidRegExpError('a closing parenthesis is missing')
     return { text: `(?:${inner.text})`, times: inner.times }
   }
 
-  #registerGroupName(name: string, python: boolean): void {
+  #registerGroupName(name: string, isPythonSyntax: boolean): void {
     if (!/^\w+$/.test(name)) throw new InvalidRegExpError('a capture group has an invalid name')
     if (this.#groupNames.has(name)) throw new InvalidRegExpError('two capture groups have the same name')
     this.#groupNames.add(name)
     // This syntax needs Go 1.22, and Alertmanager 0.28 is the first release built with it.
-    if (!python) this.since = '0.28'
+    if (!isPythonSyntax) this.since = '0.28'
   }
 
   #remainingSource(): string {
@@ -203,13 +210,13 @@ class GoRegExpParser {
 }
 
 function applyFlags(flags: Flags, on = '', off = ''): Flags {
-  const is = (flag: keyof Flags) => (flags[flag] || on.includes(flag)) && !off.includes(flag)
-  return { i: is('i'), m: is('m'), s: is('s') }
+  const isEnabled = (flag: keyof Flags) => (flags[flag] || on.includes(flag)) && !off.includes(flag)
+  return { i: isEnabled('i'), m: isEnabled('m'), s: isEnabled('s') }
 }
 
 /** Returns the common name of an unsupported group operator, for use in an error message. */
 function describeGroupOperator(rest: string): string {
-  const [look, behind] = /^\(\?(<?)[=!]/.exec(rest) ?? []
-  if (look !== undefined) return `${behind === '' ? 'look-ahead' : 'look-behind'}, ${look}...),`
+  const [lookaround, behind] = /^\(\?(<?)[=!]/.exec(rest) ?? []
+  if (lookaround !== undefined) return `${behind === '' ? 'look-ahead' : 'look-behind'}, ${lookaround}...),`
   return [...rest].slice(0, 3).join('')
 }

@@ -14,8 +14,8 @@ export function isTemplated(text: string): boolean {
 /**
  * Returns why Alertmanager would reject the template when it loads its configuration, or undefined if it looks valid.
  */
-export function templateError(text: string): string | undefined {
-  let open = 0
+export function findTemplateError(text: string): string | undefined {
+  let openBlocks = 0
   for (const [index, piece] of text.split('{{').entries()) {
     if (index === 0) continue
     const end = piece.indexOf('}}')
@@ -26,12 +26,14 @@ export function templateError(text: string): string | undefined {
       .trim()
     if (action === '') return 'it contains an empty {{ }} action'
     if (/^\/\*/.test(action)) continue
-    const words = action.replace(/"(?:[^"\\]|\\.)*"|`[^`]*`|'(?:[^'\\]|\\.)*'/g, '""').match(/(?<![\w.$])[A-Za-z_]\w*/g)
-    const unknown = words?.find((word) => !BUILTIN_NAMES.has(word))
-    if (unknown !== undefined) return `the function ${unknown} is not defined`
-    if (/^(?:if|range|with|define|block)\b/.test(action)) open += 1
-    if (/^end\b/.test(action)) open -= 1
-    if (open < 0) return 'an {{ end }} has no matching block'
+    const identifiers = action
+      .replace(/"(?:[^"\\]|\\.)*"|`[^`]*`|'(?:[^'\\]|\\.)*'/g, '""')
+      .match(/(?<![\w.$])[A-Za-z_]\w*/g)
+    const unknownName = identifiers?.find((word) => !BUILTIN_NAMES.has(word))
+    if (unknownName !== undefined) return `the function ${unknownName} is not defined`
+    if (/^(?:if|range|with|define|block)\b/.test(action)) openBlocks += 1
+    if (/^end\b/.test(action)) openBlocks -= 1
+    if (openBlocks < 0) return 'an {{ end }} has no matching block'
   }
-  return open > 0 ? 'an {{ end }} is missing' : undefined
+  return openBlocks > 0 ? 'an {{ end }} is missing' : undefined
 }

@@ -22,23 +22,23 @@ export function parseGoUrl(text: string): GoUrl {
   const hasHost = rest.startsWith('//') && (scheme !== '' || !rest.startsWith('///'))
   const authority = hasHost ? (/^\/\/([^/]*)/.exec(rest)?.[1] ?? '') : ''
   const path = hasHost ? rest.slice(authority.length + 2) : rest
-  const wrong = authorityError(authority) ?? percentEncodingError(path) ?? percentEncodingError(fragment.join('#'))
-  if (wrong !== undefined) return invalidUrl(wrong)
+  const error = authorityError(authority) ?? percentEncodingError(path) ?? percentEncodingError(fragment.join('#'))
+  if (error !== undefined) return invalidUrl(error)
   return { ok: true, scheme: scheme.toLowerCase(), host: authority.slice(authority.lastIndexOf('@') + 1) }
 }
 
 function authorityError(authority: string): string | undefined {
-  const at = authority.lastIndexOf('@')
-  const user = at < 0 ? '' : authority.slice(0, at)
-  const host = authority.slice(at + 1)
+  const atIndex = authority.lastIndexOf('@')
+  const user = atIndex < 0 ? '' : authority.slice(0, atIndex)
+  const host = authority.slice(atIndex + 1)
   if (!/^[A-Za-z0-9\-._:~!$&'()*+,;=%@]*$/.test(user))
     return 'its user name or password contains a character that must be percent-encoded'
   const port = host.startsWith('[') ? host.slice(host.lastIndexOf(']') + 1) : (/:[^:]*$/.exec(host)?.[0] ?? '')
   if (host.startsWith('[') && !host.includes(']')) return 'its IPv6 address is missing the closing bracket'
   if (!/^(?::[0-9]*)?$/.test(port)) return 'its port is not a number'
   // In a host, a percent sign may only encode a non-ASCII byte or start the zone of an IPv6 address.
-  const plain = host.replace(/%(?:25|[89A-Fa-f][0-9A-Fa-f])/g, '')
-  if (/[^A-Za-z0-9\-_.~!$&'()*+,;=:[\]<>"\u0080-\u{10ffff}]/u.test(plain)) {
+  const unescapedHost = host.replace(/%(?:25|[89A-Fa-f][0-9A-Fa-f])/g, '')
+  if (/[^A-Za-z0-9\-_.~!$&'()*+,;=:[\]<>"\u0080-\u{10ffff}]/u.test(unescapedHost)) {
     return 'its host name contains an invalid character'
   }
   return percentEncodingError(user)

@@ -20,9 +20,9 @@ const RANGE_SYNTAX_HINTS: Readonly<Record<CalendarRangeKind, string>> = {
 
 export function validateRange(text: string, kind: CalendarRangeKind): CalendarProblem | undefined {
   const problem = (words: string) => ({ words, remedy: RANGE_SYNTAX_HINTS[kind] })
-  const ends = text.toLowerCase().split(':')
-  if (ends.length > 2) return problem('has more than one colon')
-  const numbers = ends.map((end) => parseRangeBound(end, kind))
+  const bounds = text.toLowerCase().split(':')
+  if (bounds.length > 2) return problem('has more than one colon')
+  const numbers = bounds.map((bound) => parseRangeBound(bound, kind))
   const [first, last = first] = numbers
   if (first === undefined || last === undefined || numbers.includes(undefined))
     return problem('is not a valid value or range')
@@ -32,9 +32,9 @@ export function validateRange(text: string, kind: CalendarRangeKind): CalendarPr
 }
 
 function parseRangeBound(text: string, kind: CalendarRangeKind): number | undefined {
-  const named = kind === 'weekdays' ? WEEKDAYS.indexOf(text) : kind === 'months' ? MONTHS.indexOf(text) + 1 : -1
-  if (kind === 'weekdays') return named < 0 ? undefined : named
-  if (kind === 'months' && named > 0) return named
+  const nameIndex = kind === 'weekdays' ? WEEKDAYS.indexOf(text) : kind === 'months' ? MONTHS.indexOf(text) + 1 : -1
+  if (kind === 'weekdays') return nameIndex < 0 ? undefined : nameIndex
+  if (kind === 'months' && nameIndex > 0) return nameIndex
   return /^[-+]?\d{1,18}$/.test(text) ? Number(text) : undefined
 }
 

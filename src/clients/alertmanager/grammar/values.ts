@@ -1,7 +1,7 @@
 import { parseDuration } from '../duration.ts'
 import type { YamlEntry } from '../entry.ts'
 import type { FindingCode } from '../finding.ts'
-import { isTemplated, templateError } from '../go/template.ts'
+import { findTemplateError, isTemplated } from '../go/template.ts'
 import { httpUrlError, parseGoUrl } from '../go/url.ts'
 import { isTimeZoneName, validateRange } from './calendar.ts'
 
@@ -34,16 +34,16 @@ const GLOB = /^(?:[^[\\]|\\.|\[\^?(?:(?:\\.|[^\\\]-])(?:-(?:\\.|[^\\\]-]))?)+\])
 
 const isNumber = (text: string, entry: YamlEntry) => entry.isUnquoted && (INTEGER.test(text) || NUMBER.test(text))
 
-const urlProblem = (trouble: string | undefined) =>
-  trouble === undefined
+const urlProblem = (error: string | undefined) =>
+  error === undefined
     ? undefined
     : valueProblem(
-        `is not a valid URL: ${trouble}`,
+        `is not a valid URL: ${error}`,
         'Specify the full URL, such as http://10.0.0.7:8000/path.',
         'url-invalid',
       )
 
-/** Validators for scalars, keyed by the type names that structures.ts uses. */
+/** Validators for scalars, keyed by the type names that schemas.ts uses. */
 export const VALUE_VALIDATORS: Readonly<Record<string, ValueValidator>> = {
   text: () => undefined,
   any: () => undefined,
@@ -77,10 +77,10 @@ export const VALUE_VALIDATORS: Readonly<Record<string, ValueValidator>> = {
   },
   templateUrl: (text) => {
     if (!isTemplated(text)) return urlProblem(httpUrlError(text))
-    const trouble = templateError(text)
-    if (trouble !== undefined) {
+    const error = findTemplateError(text)
+    if (error !== undefined) {
       return valueProblem(
-        `is not a valid template: ${trouble}`,
+        `is not a valid template: ${error}`,
         'Check the template’s braces and function names. Only Go’s built-in template functions are available in a URL.',
         'url-invalid',
       )
@@ -114,8 +114,8 @@ export const VALUE_VALIDATORS: Readonly<Record<string, ValueValidator>> = {
 }
 
 function validateCalendarRange(text: string, kind: Parameters<typeof validateRange>[1]): ValueProblem | undefined {
-  const trouble = validateRange(text, kind)
-  return trouble === undefined ? undefined : valueProblem(trouble.words, trouble.remedy, 'time-interval-invalid')
+  const problem = validateRange(text, kind)
+  return problem === undefined ? undefined : valueProblem(problem.words, problem.remedy, 'time-interval-invalid')
 }
 
 /** Validates a label name. Since 0.27, any text is valid unless Alertmanager runs in classic mode. */

@@ -1,8 +1,8 @@
 import { dirname, join, resolve } from 'node:path'
 import { parseEnv } from 'node:util'
-import { createImageUse, expandVariables, type ImageUse, unsetVariables } from './use.ts'
+import { createImageUse, expandVariables, findUnsetVariables, type ImageUse } from './image-use.ts'
 
-export type Service = {
+export type ComposeService = {
   readonly name: string
   readonly image: string
   readonly line: number
@@ -11,8 +11,8 @@ export type Service = {
   /** The service that this one extends. An empty `file` means the same file. */
   readonly base?: { readonly file: string; readonly service: string }
 }
-export type Include = { readonly path: string; readonly envFiles: readonly string[] }
-export type Compose = { readonly services: readonly Service[]; readonly includes: readonly Include[] }
+export type ComposeInclude = { readonly path: string; readonly envFiles: readonly string[] }
+export type ComposeFile = { readonly services: readonly ComposeService[]; readonly includes: readonly ComposeInclude[] }
 
 const MAX_DEPTH = 8
 
@@ -21,67 +21,72 @@ const MAX_DEPTH = 8
  * the including project take precedence over the file's own. `read` returns the text of a file, or an empty string if
  * the file does not exist.
  */
-export function imagesInCompose(
-  files: ReadonlyMap<string, Compose>,
+export function findComposeImages(
+  files: ReadonlyMap<string, ComposeFile>,
   read: (path: string) => string,
 ): Map<string, ImageUse[]> {
-  const users = new Map<string, { path: string; envFiles: readonly string[] }[]>()
+  const includersByPath = new Map<string, { path: string; envFiles: readonly string[] }[]>()
   for (const [path, { includes, services }] of files) {
-    const extended = services.flatMap(({ base }) => (base?.file ? [{ path: base.file, envFiles: [] }] : []))
-    for (const used of [...includes, ...extended]) {
-      const target = resolve(path, '..', used.path)
-      const envFiles = used.envFiles.map((name) => resolve(path, '..', name))
-      users.set(target, [...(users.get(target) ?? []), { path, envFiles }])
+    const extendedFiles = services.flatMap(({ base }) => (base?.file ? [{ path: base.file, envFiles: [] }] : []))
+    for (const reference of [...includes, ...extendedFiles]) {
+      const target = resolve(path, '..', reference.path)
+      const envFiles = reference.envFiles.map((name) => resolve(path, '..', name))
+      includersByPath.set(target, [...(includersByPath.get(target) ?? []), { path, envFiles }])
     }
   }
-  const variablesOf = (paths: readonly string[]) =>
+  const readEnvFiles = (paths: readonly string[]) =>
     paths.flatMap((path) => Object.entries(parseEnv(read(path)) as Record<string, string>))
-  const known = new Map<string, Map<string, string>[]>()
-  const environmentsOf = (path: string): Map<string, string>[] => {
-    const done = known.get(path)
-    if (done !== undefined) return done
-    const own = variablesOf([join(dirname(path), '.env')])
+  const environmentCache = new Map<string, Map<string, string>[]>()
+  const resolveEnvironments = (path: string): Map<string, string>[] => {
+    const cached = environmentCache.get(path)
+    if (cached !== undefined) return cached
+    const fileVariables = readEnvFiles([join(dirname(path), '.env')])
     // The file's own variables are cached before recursing, so that an include cycle terminates.
-    known.set(path, [new Map(own)])
-    const inherited = (users.get(path) ?? []).flatMap(({ path: user, envFiles }) =>
-      environmentsOf(user)
+    environmentCache.set(path, [new Map(fileVariables)])
+    const inherited = (includersByPath.get(path) ?? []).flatMap(({ path: includerPath, envFiles }) =>
+      resolveEnvironments(includerPath)
         .slice(0, MAX_DEPTH)
-        .map((outer) => new Map([...(envFiles.length > 0 ? variablesOf(envFiles) : own), ...outer])),
+        .map(
+          (parentVariables) =>
+            new Map([...(envFiles.length > 0 ? readEnvFiles(envFiles) : fileVariables), ...parentVariables]),
+        ),
     )
-    if (inherited.length > 0) known.set(path, inherited)
-    return environmentsOf(path)
+    if (inherited.length > 0) environmentCache.set(path, inherited)
+    return resolveEnvironments(path)
   }
-  const isLocal = (path: string, service: Service | undefined, depth = 0): boolean => {
+  const isLocal = (path: string, service: ComposeService | undefined, depth = 0): boolean => {
     if (service?.base === undefined || service.isLocal || depth === MAX_DEPTH) return service?.isLocal === true
     const { file, service: name } = service.base
     const other = file === '' ? path : resolve(path, '..', file)
-    const base = files.get(other)?.services.find((each) => each.name === name)
+    const base = files.get(other)?.services.find((candidate) => candidate.name === name)
     return isLocal(other, base, depth + 1)
   }
-  const all = [...files].flatMap(([path, { services }]) => services.map((service) => ({ path, service })))
-  const built = new Set(all.filter(({ path, service }) => isLocal(path, service)).map(({ service }) => service.image))
+  const allServices = [...files].flatMap(([path, { services }]) => services.map((service) => ({ path, service })))
+  const builtImages = new Set(
+    allServices.filter(({ path, service }) => isLocal(path, service)).map(({ service }) => service.image),
+  )
   // Compose files in the same folder are often merged, with `-f` or as compose.override.yaml.
-  const merged = Map.groupBy(all, ({ path, service }) => join(dirname(path), service.name))
-  const doubtOf = (path: string, { name, image, base }: Service) => {
+  const servicesByName = Map.groupBy(allServices, ({ path, service }) => join(dirname(path), service.name))
+  const findUncertainty = (path: string, { name, image, base }: ComposeService) => {
     if (base?.file && !files.has(resolve(path, '..', base.file))) return `${base.file} may build it`
-    const others = merged.get(join(dirname(path), name))?.filter((other) => other.path !== path) ?? []
-    const replaces = (other: (typeof all)[number]) =>
+    const others = servicesByName.get(join(dirname(path), name))?.filter((other) => other.path !== path) ?? []
+    const replaces = (other: (typeof allServices)[number]) =>
       isLocal(other.path, other.service) || (!/\.override\./.test(path) && ![image, ''].includes(other.service.image))
     return others.some(replaces) ? 'another Compose file in its folder builds or replaces it' : undefined
   }
-  const usesOf = (path: string, service: Service): ImageUse[] => {
-    const skip = built.has(service.image) ? 'is built locally' : undefined
-    const uses = environmentsOf(path).map((variables) => ({
+  const listImageUses = (path: string, service: ComposeService): ImageUse[] => {
+    const skip = builtImages.has(service.image) ? 'is built locally' : undefined
+    const uses = resolveEnvironments(path).map((variables) => ({
       ...createImageUse(expandVariables(service.image, variables), service.line, skip),
-      doubt: doubtOf(path, service),
-      defaulted: unsetVariables(service.image, variables),
+      uncertaintyReason: findUncertainty(path, service),
+      defaultedVariables: findUnsetVariables(service.image, variables),
     }))
     return [...new Map(uses.map((use) => [use.text, use])).values()]
   }
   return new Map(
     [...files].map(([path, { services }]) => [
       path,
-      services.flatMap((each) => (each.image ? usesOf(path, each) : [])),
+      services.flatMap((candidate) => (candidate.image ? listImageUses(path, candidate) : [])),
     ]),
   )
 }

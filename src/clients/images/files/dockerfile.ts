@@ -1,24 +1,24 @@
-import { createImageUse, expandVariables, type ImageUse, unsetVariables } from './use.ts'
+import { createImageUse, expandVariables, findUnsetVariables, type ImageUse } from './image-use.ts'
 
 type Instruction = { readonly name: string; readonly words: readonly string[]; readonly line: number }
 
 /** Returns the images used by `FROM`, `COPY --from` and `RUN --mount`, excluding the file's own stages. */
-export function imagesInDockerfile(text: string): ImageUse[] {
-  const instructions = instructionsOf(text)
+export function findDockerfileImages(text: string): ImageUse[] {
+  const instructions = parseInstructions(text)
   const defaults = new Map<string, string>()
   const stages = new Set(['scratch'])
-  const bases: ImageUse[] = []
-  const copied: ImageUse[] = []
-  const nested = new Map<string, string[]>()
-  const argumentsOf = (written: string) => [
-    ...new Set(unsetVariables(written).flatMap((key) => [key, ...(nested.get(key) ?? [])])),
+  const baseImages: ImageUse[] = []
+  const copySources: ImageUse[] = []
+  const argDependencies = new Map<string, string[]>()
+  const listReferencedArgs = (rawText: string) => [
+    ...new Set(findUnsetVariables(rawText).flatMap((key) => [key, ...(argDependencies.get(key) ?? [])])),
   ]
-  let hasBegun = false
+  let hasSeenFrom = false
   for (const { name, words, line } of instructions) {
     // A FROM instruction can use only an ARG that is declared before the first FROM.
-    if (name === 'ARG' && !hasBegun) {
+    if (name === 'ARG' && !hasSeenFrom) {
       for (const [key = '', ...value] of words.map((word) => word.split('='))) {
-        nested.set(key, argumentsOf(value.join('=')))
+        argDependencies.set(key, listReferencedArgs(value.join('=')))
         if (value.length > 0) defaults.set(key, expandVariables(value.join('='), defaults))
       }
     }
@@ -27,47 +27,50 @@ export function imagesInDockerfile(text: string): ImageUse[] {
       words.findIndex((word) => !word.startsWith('--')),
     )
     if (name === 'FROM') {
-      const [written = '', , stage] = words.slice(flags.length)
-      const image = expandVariables(written, defaults)
+      const [rawText = '', , stage] = words.slice(flags.length)
+      const image = expandVariables(rawText, defaults)
       // An empty default such as `ARG VERSION=""` means that the value comes from --build-arg.
       const isIncomplete = /^$|^[/:]|:-|[:@]$/.test(image)
       if (!stages.has(image.toLowerCase()))
-        bases.push({ ...createImageUse(isIncomplete ? written : image, line), defaulted: argumentsOf(written) })
+        baseImages.push({
+          ...createImageUse(isIncomplete ? rawText : image, line),
+          defaultedVariables: listReferencedArgs(rawText),
+        })
       if (stage !== undefined) stages.add(stage.toLowerCase())
-      hasBegun = true
+      hasSeenFrom = true
     }
     for (const flag of flags) {
       const from = /^--(?:mount=(?:.*,)?)?from=([^,]+)/.exec(flag)?.[1]
       // A bare word names a stage, a stage number or a build context rather than an image.
-      if (from !== undefined && /[:/@]/.test(from)) copied.push(createImageUse(from, line))
+      if (from !== undefined && /[:/@]/.test(from)) copySources.push(createImageUse(from, line))
     }
   }
-  return [...bases, ...copied]
+  return [...baseImages, ...copySources]
 }
 
 /**
  * Splits a Dockerfile into instructions and joins continued lines. It skips comments and here-documents, which may
  * contain Python's `from`.
  */
-function instructionsOf(text: string): Instruction[] {
-  const continues = /^#\s*escape\s*=\s*`/im.test(text) ? '`' : '\\'
+function parseInstructions(text: string): Instruction[] {
+  const escapeCharacter = /^#\s*escape\s*=\s*`/im.test(text) ? '`' : '\\'
   const instructions: Instruction[] = []
-  let begun: { text: string; line: number } | undefined
-  let documentEnds: string[] = []
+  let pending: { text: string; line: number } | undefined
+  let heredocDelimiters: string[] = []
   for (const [index, raw] of text.split('\n').entries()) {
     const line = raw.trimEnd()
-    if (documentEnds.length > 0) {
-      if (line.trim() === documentEnds[0]) documentEnds.shift()
+    if (heredocDelimiters.length > 0) {
+      if (line.trim() === heredocDelimiters[0]) heredocDelimiters.shift()
       continue
     }
     if (/^\s*(?:#|$)/.test(line)) continue
-    begun ??= { text: '', line: index + 1 }
-    begun.text += line.endsWith(continues) ? line.slice(0, -1) : line
-    if (line.endsWith(continues)) continue
-    const [name = '', ...words] = begun.text.replace(/["']/g, '').trim().split(/\s+/)
-    instructions.push({ name: name.toUpperCase(), words, line: begun.line })
-    documentEnds = words.flatMap((word) => /^\d*<<-?([A-Za-z_][\w.-]*)$/.exec(word)?.[1] ?? [])
-    begun = undefined
+    pending ??= { text: '', line: index + 1 }
+    pending.text += line.endsWith(escapeCharacter) ? line.slice(0, -1) : line
+    if (line.endsWith(escapeCharacter)) continue
+    const [name = '', ...words] = pending.text.replace(/["']/g, '').trim().split(/\s+/)
+    instructions.push({ name: name.toUpperCase(), words, line: pending.line })
+    heredocDelimiters = words.flatMap((word) => /^\d*<<-?([A-Za-z_][\w.-]*)$/.exec(word)?.[1] ?? [])
+    pending = undefined
   }
   return instructions
 }

@@ -1,30 +1,30 @@
 import { existsSync, readdirSync, realpathSync, statSync } from 'node:fs'
 import { basename, dirname, join, relative, resolve } from 'node:path'
-import { decodeText } from '../../../config/saved-text.ts'
+import { decodeText } from '../../../config/text-encoding.ts'
 import type { LocatedProblem } from '../../../core/images/types.ts'
 import { readFileBounded } from '../../../io/process/read-bounded.ts'
 import { joinReference, splitReference } from '../reference.ts'
-import { imagesInCompose } from './compose.ts'
-import { imagesInDockerfile } from './dockerfile.ts'
+import { findComposeImages } from './compose.ts'
+import { findDockerfileImages } from './dockerfile.ts'
+import { createImageUse, type ImageUse } from './image-use.ts'
 import { type ImageMentions, scanForImageMentions } from './mentions.ts'
-import { createImageUse, type ImageUse } from './use.ts'
-import { imagesInYaml, KUSTOMIZATION, type YamlImages } from './yaml.ts'
+import { findYamlImages, KUSTOMIZATION_FILE_PATTERN, type YamlImages } from './yaml.ts'
 
 /** A file or folder to search, with the name to show in messages. */
 export type ImageSource = { readonly path: string; readonly name: string }
 export type FoundImage = ImageUse & { readonly file: string }
 
 export const MAX_FILE_BYTES = 8 * 1024 * 1024
-const YAML = /\.ya?ml$/i
-const DOCKERFILE = /^(?:Docker|Container)file(?:[-._].+)?$|(?:^|\.)(?:[Dd]ocker|[Cc]ontainer)file$/
-const NOT_A_DOCKERFILE = /\.(?:dockerignore|md|ya?ml)$/
+const YAML_FILE_PATTERN = /\.ya?ml$/i
+const DOCKERFILE_PATTERN = /^(?:Docker|Container)file(?:[-._].+)?$|(?:^|\.)(?:[Dd]ocker|[Cc]ontainer)file$/
+const NON_DOCKERFILE_EXTENSION = /\.(?:dockerignore|md|ya?ml)$/
 const SKIPPED_DIRECTORIES = new Set(['.git', '.cache', '.terraform', '.venv', 'node_modules'])
 
 /** Matches file types that are not parsed, but are scanned for text that looks like an image reference. */
-const SCANNED_FILE =
+const SCANNED_FILE_PATTERN =
   /\.(?:json|jsonc|jsonnet|libsonnet|cue|toml|tf|tfvars|hcl|nomad|nix|sh|bash|mk|env|container|image|service|j2|jinja2?|tpl|tmpl|gotmpl|template|bu)$|^\.env|^(?:Make|Jenkins|Tilt|Earth|[Jj]ust)file$/
 /** Matches the `image:` templates that pull exactly the image named in the chart's values. */
-const PLAIN_TEMPLATE =
+const PASSTHROUGH_IMAGE_TEMPLATE =
   /^(?:\{\{\.Values[\w.]*\.registry\}\}\/)?\{\{\.Values[\w.]*\.(?:repository|image)\}\}(?::\{\{(?:default\.Chart\.AppVersion)?\.Values[\w.]*\.(?:tag|imageTag)(?:\|default\.Chart\.AppVersion)?\}\})?$|^\w[^{]*$/
 
 type ParsedFile = ImageSource & YamlImages
@@ -42,12 +42,12 @@ export function findImages(
     return realpathSync(statSync(path).isDirectory() ? path : dirname(path))
   })
   // Files outside the sources are never read, because a link or path in a clone could point to the watchdog's secrets.
-  const beside = (path: string) => {
+  const readWithinSources = (path: string) => {
     if (!existsSync(path) || !statSync(path).isFile()) return ''
-    const real = realpathSync(path)
-    return roots.some((root) => !/^\.\.(?:\/|$)/.test(relative(root, real))) ? readTextFile(real) : ''
+    const realPath = realpathSync(path)
+    return roots.some((root) => !/^\.\.(?:\/|$)/.test(relative(root, realPath))) ? readTextFile(realPath) : ''
   }
-  const attempt = (name: string, work: () => void) => {
+  const catchReadErrors = (name: string, work: () => void) => {
     try {
       work()
     } catch (error) {
@@ -60,47 +60,52 @@ export function findImages(
       unread.push({ place: name, why })
     }
   }
-  const search = ({ path, name }: ImageSource, isTemplate: boolean, isNamed = false) =>
-    attempt(name, () => {
+  const search = ({ path, name }: ImageSource, isTemplate: boolean, isExplicitSource = false) =>
+    catchReadErrors(name, () => {
       if (isIgnored(name)) return
       const [stats, base] = [statSync(path), basename(path)]
       if (stats.isDirectory()) {
-        const isOfChart = isTemplate || (base === 'templates' && existsSync(join(path, '../Chart.yaml')))
-        for (const entry of searchableEntries(path))
-          search({ path: join(path, entry), name: join(name, entry) }, isOfChart)
+        const isChartTemplate = isTemplate || (base === 'templates' && existsSync(join(path, '../Chart.yaml')))
+        for (const entry of listSearchableEntries(path))
+          search({ path: join(path, entry), name: join(name, entry) }, isChartTemplate)
         return
       }
-      const isParsed = !isTemplate && (isNamed || YAML.test(base) || KUSTOMIZATION.test(base) || isDockerfile(base))
+      const isParsed =
+        !isTemplate &&
+        (isExplicitSource ||
+          YAML_FILE_PATTERN.test(base) ||
+          KUSTOMIZATION_FILE_PATTERN.test(base) ||
+          isDockerfile(base))
       if (!isParsed && stats.size > MAX_FILE_BYTES) {
         files.set(path, { path, name, uses: [{ text: base, line: 1, skip: 'is too large to search' }] })
         return
       }
-      const text = isParsed ? readTextFile(path) : textIfReadable(path)
+      const text = isParsed ? readTextFile(path) : readTextOrEmpty(path)
       mentions.set(name, scanForImageMentions(text))
       if (!isParsed) return
-      const read = isDockerfile(base)
-        ? { ok: true as const, uses: imagesInDockerfile(text) }
-        : readYaml(path, text, beside)
-      if (read.ok) files.set(path, { ...read, path, name })
-      else unread.push({ place: name, why: read.sentence })
+      const parsed = isDockerfile(base)
+        ? { ok: true as const, uses: findDockerfileImages(text) }
+        : scanYamlFile(path, text, readWithinSources)
+      if (parsed.ok) files.set(path, { ...parsed, path, name })
+      else unread.push({ place: name, why: parsed.sentence })
     })
   for (const { path, name } of sources) search({ path: resolve(path), name }, false, true)
   const projects = [...files].flatMap(([path, { compose }]) =>
     compose?.services.length || compose?.includes.length ? [[path, compose] as const] : [],
   )
-  const variablesAt = (path: string) => {
+  const readEnvFile = (path: string) => {
     let text = ''
-    attempt(path, () => {
-      text = beside(path)
+    catchReadErrors(path, () => {
+      text = readWithinSources(path)
     })
     return text
   }
-  for (const [path, uses] of imagesInCompose(new Map(projects), variablesAt)) {
+  for (const [path, uses] of findComposeImages(new Map(projects), readEnvFile)) {
     const file = files.get(path)
     if (file !== undefined) files.set(path, { ...file, uses: [...uses, ...file.uses] })
   }
   const found = markUncertain(applyKustomizations(files), files, mentions)
-  return { found: [...found, ...unrecognisedMentions(found, files, mentions)], unread }
+  return { found: [...found, ...findUnparsedMentions(found, files, mentions)], unread }
 }
 
 /** Marks an image reference as uncertain if another file may build the image, replace it or set its variables. */
@@ -109,31 +114,32 @@ function markUncertain(
   files: ReadonlyMap<string, ParsedFile>,
   mentions: ReadonlyMap<string, ImageMentions>,
 ): FoundImage[] {
-  const setters = new Map<string, string[]>()
-  const suppliers = new Map<string, string>()
-  for (const [file, { variables, supplied }] of mentions) {
-    for (const name of new Set(variables)) setters.set(name, [file, ...(setters.get(name) ?? []).slice(0, 1)])
-    for (const name of supplied) suppliers.set(name, file)
+  const filesByVariable = new Map<string, string[]>()
+  const builderFiles = new Map<string, string>()
+  for (const [file, { variables, providedImages }] of mentions) {
+    for (const name of new Set(variables))
+      filesByVariable.set(name, [file, ...(filesByVariable.get(name) ?? []).slice(0, 1)])
+    for (const name of providedImages) builderFiles.set(name, file)
   }
-  for (const { name: file, replaced = [] } of files.values()) for (const name of replaced) suppliers.set(name, file)
-  const built = new Set(found.filter(({ skip }) => skip === 'is built locally').map(({ text }) => text))
+  for (const { name: file, replaced = [] } of files.values()) for (const name of replaced) builderFiles.set(name, file)
+  const builtImages = new Set(found.filter(({ skip }) => skip === 'is built locally').map(({ text }) => text))
   return found.map((use) => {
-    const supplier = suppliers.get(splitReference(use.text).name)
-    const doubts = [
-      use.doubt,
-      supplier && `${supplier} builds or replaces it`,
-      built.has(use.text) ? 'a Compose file builds it' : undefined,
-      ...(use.defaulted ?? []).map((name) => {
-        const setter = setters.get(name)?.find((file) => file !== use.file)
-        return setter && `${setter} sets ${name}`
+    const builderFile = builderFiles.get(splitReference(use.text).name)
+    const uncertainties = [
+      use.uncertaintyReason,
+      builderFile && `${builderFile} builds or replaces it`,
+      builtImages.has(use.text) ? 'a Compose file builds it' : undefined,
+      ...(use.defaultedVariables ?? []).map((name) => {
+        const definingFile = filesByVariable.get(name)?.find((file) => file !== use.file)
+        return definingFile && `${definingFile} sets ${name}`
       }),
     ]
-    return { ...use, doubt: doubts.find(Boolean) }
+    return { ...use, uncertaintyReason: uncertainties.find(Boolean) }
   })
 }
 
 /** Returns the words that look like image references but were not recognised by any parser. */
-function unrecognisedMentions(
+function findUnparsedMentions(
   found: FoundImage[],
   files: ReadonlyMap<string, ParsedFile>,
   mentions: ReadonlyMap<string, ImageMentions>,
@@ -141,8 +147,8 @@ function unrecognisedMentions(
   const checked = new Set(found.map(({ text }) => text))
   const parsed = new Map([...files.values()].map((file) => [file.name, file]))
   return [...mentions].flatMap(([file, { uses }]) => {
-    const { uses: own = [], kustomization } = parsed.get(file) ?? {}
-    const byLine = Map.groupBy(own, ({ line }) => line)
+    const { uses: parsedUses = [], kustomization } = parsed.get(file) ?? {}
+    const byLine = Map.groupBy(parsedUses, ({ line }) => line)
     const overrides = new Set(kustomization?.overrides.flatMap(({ name, newName }) => [name, newName]))
     const isKnown = ({ text, line }: ImageUse) =>
       checked.has(text) ||
@@ -152,54 +158,62 @@ function unrecognisedMentions(
   })
 }
 
-function searchableEntries(folder: string): string[] {
+function listSearchableEntries(folder: string): string[] {
   const entries = readdirSync(folder, { withFileTypes: true }).filter((entry) => {
     if (entry.isFile())
-      return [YAML, KUSTOMIZATION, SCANNED_FILE].some((form) => form.test(entry.name)) || isDockerfile(entry.name)
+      return (
+        [YAML_FILE_PATTERN, KUSTOMIZATION_FILE_PATTERN, SCANNED_FILE_PATTERN].some((pattern) =>
+          pattern.test(entry.name),
+        ) || isDockerfile(entry.name)
+      )
     return entry.isDirectory() && !SKIPPED_DIRECTORIES.has(entry.name)
   })
   return entries.map(({ name }) => name).sort()
 }
 
 function isDockerfile(name: string): boolean {
-  return DOCKERFILE.test(name) && !NOT_A_DOCKERFILE.test(name)
+  return DOCKERFILE_PATTERN.test(name) && !NON_DOCKERFILE_EXTENSION.test(name)
 }
 
-function readYaml(path: string, text: string, read: (path: string) => string): ReturnType<typeof imagesInYaml> {
+function scanYamlFile(path: string, text: string, read: (path: string) => string): ReturnType<typeof findYamlImages> {
   const name = basename(path)
-  if (!/image|container|services|docker:|^include:/im.test(text) && !KUSTOMIZATION.test(name))
+  if (!/image|container|services|docker:|^include:/im.test(text) && !KUSTOMIZATION_FILE_PATTERN.test(name))
     return { ok: true, uses: [] }
-  const beside = (other: string) => read(join(dirname(path), other))
-  return imagesInYaml({ name, text, beside, chartDoubt: () => chartUncertainty(path, read) })
+  const readSiblingFile = (other: string) => read(join(dirname(path), other))
+  return findYamlImages({ name, text, readSiblingFile, getChartUncertainty: () => findChartUncertainty(path, read) })
 }
 
 /**
  * Returns the reason why a Helm chart might not pull the image in its values file. Templates are not rendered, so the
  * values are trusted only if the templates use them unchanged.
  */
-function chartUncertainty(path: string, read: (path: string) => string): string | undefined {
+function findChartUncertainty(path: string, read: (path: string) => string): string | undefined {
   const folder = dirname(path)
   if (!existsSync(join(folder, 'Chart.yaml'))) return undefined
   if (existsSync(join(folder, '../../Chart.yaml'))) return 'the parent chart may replace it'
-  const others = searchableEntries(folder).filter(
-    (name) => /values/i.test(name) && YAML.test(name) && name !== 'values.yaml',
+  const otherValuesFiles = listSearchableEntries(folder).filter(
+    (name) => /values/i.test(name) && YAML_FILE_PATTERN.test(name) && name !== 'values.yaml',
   )
   const isDefault = basename(path) === 'values.yaml'
-  const replacing = others.find((name) => /\b(?:tag|repository|registry):/.test(read(join(folder, name))))
-  if (isDefault && replacing !== undefined) return `${replacing} may replace it`
+  const overridingFile = otherValuesFiles.find((name) =>
+    /\b(?:tag|repository|registry):/.test(read(join(folder, name))),
+  )
+  if (isDefault && overridingFile !== undefined) return `${overridingFile} may replace it`
   if (!isDefault && /registry: *["']?\w/i.test(read(join(folder, 'values.yaml'))))
     return 'values.yaml specifies a registry'
   const templates = join(folder, 'templates')
   const names = existsSync(templates) ? readdirSync(templates, { recursive: true, encoding: 'utf8' }) : []
   const images = names.flatMap((name) => [...read(join(templates, name)).matchAll(/\bimage:(.*)/g)])
-  const isPlain = images.every(([, image = '']) => PLAIN_TEMPLATE.test(image.replace(/[\s"']|\| *quote/g, '')))
-  return isPlain ? undefined : 'the chart’s templates may modify the image reference'
+  const isPassthrough = images.every(([, image = '']) =>
+    PASSTHROUGH_IMAGE_TEMPLATE.test(image.replace(/[\s"']|\| *quote/g, '')),
+  )
+  return isPassthrough ? undefined : 'the chart’s templates may modify the image reference'
 }
 
 /**
  * Reads a file, or returns an empty string if it is unreadable, so that a private .env file does not fail the check.
  */
-function textIfReadable(path: string): string {
+function readTextOrEmpty(path: string): string {
   try {
     return readTextFile(path)
   } catch {
@@ -213,52 +227,57 @@ function readTextFile(path: string): string {
 
 /** Applies Kustomize overlays and returns only the final references, because a base often names a placeholder image. */
 function applyKustomizations(files: ReadonlyMap<string, ParsedFile>): FoundImage[] {
-  const resourcesOf = ({ path, kustomization }: ParsedFile) =>
+  const resolveResources = ({ path, kustomization }: ParsedFile) =>
     (kustomization?.resources ?? []).flatMap((resource) =>
       ['', 'kustomization.yaml', 'kustomization.yml', 'Kustomization'].flatMap(
         (name) => files.get(resolve(path, '..', resource, name)) ?? [],
       ),
     )
-  const patchesOf = ({ path, kustomization }: ParsedFile) =>
+  const resolvePatches = ({ path, kustomization }: ParsedFile) =>
     (kustomization?.patches ?? []).flatMap((patch) => files.get(resolve(path, '..', patch)) ?? [])
   // A Kustomize component has no resources of its own, and modifies those of the kustomization that includes it.
-  const isImageComponent = ({ kustomization: each }: ParsedFile) =>
-    each?.resources.length === 0 && (each.overrides.length > 0 || each.setsImages || each.patches.length > 0)
-  const built = new Map<ParsedFile, FoundImage[]>()
+  const isImageComponent = ({ kustomization: config }: ParsedFile) =>
+    config?.resources.length === 0 && (config.overrides.length > 0 || config.setsImages || config.patches.length > 0)
+  const buildCache = new Map<ParsedFile, FoundImage[]>()
   const build = (file: ParsedFile): FoundImage[] => {
-    const known = built.get(file)
-    if (known !== undefined) return known
+    const cached = buildCache.get(file)
+    if (cached !== undefined) return cached
     // An empty result is cached before recursing, so that a cycle of kustomizations terminates.
-    built.set(file, [])
-    const own = file.uses.map((use) => ({ ...use, file: file.name }))
-    const patches = patchesOf(file)
+    buildCache.set(file, [])
+    const directUses = file.uses.map((use) => ({ ...use, file: file.name }))
+    const patches = resolvePatches(file)
     const isPatched =
       file.kustomization?.setsImages ||
-      patches.some(({ path }) => /\bimage\b|newTag/.test(textIfReadable(path))) ||
-      resourcesOf(file).some(isImageComponent)
-    const doubt = `${file.name} may replace it`
-    const inherited = resourcesOf(file).flatMap((resource) =>
-      isPatched && !isImageComponent(resource) ? build(resource).map((use) => ({ ...use, doubt })) : build(resource),
+      patches.some(({ path }) => /\bimage\b|newTag/.test(readTextOrEmpty(path))) ||
+      resolveResources(file).some(isImageComponent)
+    const uncertaintyReason = `${file.name} may replace it`
+    const inherited = resolveResources(file).flatMap((resource) =>
+      isPatched && !isImageComponent(resource)
+        ? build(resource).map((use) => ({ ...use, uncertaintyReason }))
+        : build(resource),
     )
-    built.set(file, applyImageOverrides([...new Set([...own, ...inherited, ...patches.flatMap(build)])], file))
+    buildCache.set(
+      file,
+      applyImageOverrides([...new Set([...directUses, ...inherited, ...patches.flatMap(build)])], file),
+    )
     return build(file)
   }
-  const included = new Set([...files.values()].flatMap((file) => [...resourcesOf(file), ...patchesOf(file)]))
-  const tops = [...files.values()].filter((file) => !included.has(file)).flatMap(build)
-  const inCycles = [...included].flatMap((file) => (built.has(file) ? [] : build(file)))
-  return [...new Set([...tops, ...inCycles])]
+  const included = new Set([...files.values()].flatMap((file) => [...resolveResources(file), ...resolvePatches(file)]))
+  const rootImages = [...files.values()].filter((file) => !included.has(file)).flatMap(build)
+  const cyclicImages = [...included].flatMap((file) => (buildCache.has(file) ? [] : build(file)))
+  return [...new Set([...rootImages, ...cyclicImages])]
 }
 
 function applyImageOverrides(found: FoundImage[], { name: file, kustomization }: ParsedFile): FoundImage[] {
   return (kustomization?.overrides ?? []).reduce((uses, { name, newName, newTag, digest, line }) => {
-    const change = (text: string) => {
+    const applyOverride = (text: string) => {
       const version = newTag || digest ? { tag: newTag, digest } : splitReference(text)
       return { ...createImageUse(joinReference({ ...version, name: newName || name }), line), file }
     }
-    const others = uses.filter(({ text }) => splitReference(text).name !== name)
+    const unaffectedUses = uses.filter(({ text }) => splitReference(text).name !== name)
     const matching = new Set(uses.map(({ text }) => text).filter((text) => splitReference(text).name === name))
     // An image override that sets a tag or digest is checked even if no local resource uses that image, because the
     // override may apply to a remote Kustomize base.
-    return [...others, ...(newTag || digest ? [name] : [...matching]).map(change)]
+    return [...unaffectedUses, ...(newTag || digest ? [name] : [...matching]).map(applyOverride)]
   }, found)
 }

@@ -1,5 +1,5 @@
 import { splitReference } from '../reference.ts'
-import type { ImageUse } from './use.ts'
+import type { ImageUse } from './image-use.ts'
 
 /** The image-related text that was found by scanning a file without parsing it. */
 export type ImageMentions = {
@@ -8,7 +8,7 @@ export type ImageMentions = {
   /** The variables that the file sets. They may override a default in another file. */
   readonly variables: readonly string[]
   /** The names of the images that the file builds or replaces. */
-  readonly supplied: readonly string[]
+  readonly providedImages: readonly string[]
 }
 
 const WORD = /(?:\$?\{\{[^{}\n]{0,200}\}\}|\$\{[^{}\n]{0,200}\}|[^\s"'`,;=\\[\](){}])+/g
@@ -27,41 +27,41 @@ const IMAGE_BUILD_COMMAND = /\b(?:docker|podman|buildah|nerdctl)(?: buildx| imag
 
 export function scanForImageMentions(text: string): ImageMentions {
   const uses: ImageUse[] = []
-  const supplied: string[] = []
+  const providedImages: string[] = []
   const isSkaffold = /^apiVersion: *skaffold/m.test(text)
   let command = ''
-  let before = ''
+  let previousWord = ''
   for (const [index, line] of text.split('\n').entries()) {
     if (/^\s*(?:#(?! *syntax=)|\/\/)/.test(line)) continue
     command = `${command.endsWith('\\') ? command.slice(0, MAX_WORD_LENGTH) : ''}${line.trimEnd()}`
-    const [runs, builds] = [CONTAINER_RUN_COMMAND.test(command), IMAGE_BUILD_COMMAND.test(command)]
-    for (const { 0: written, index: at } of line.matchAll(WORD)) {
+    const [isRunCommand, isBuildCommand] = [CONTAINER_RUN_COMMAND.test(command), IMAGE_BUILD_COMMAND.test(command)]
+    for (const { 0: rawWord, index: offset } of line.matchAll(WORD)) {
       // List markers and a variable's `name:` and `value:` can appear between a key and its image.
-      if (/^(?:-|:|name:|value:|default:?)$/.test(written) || written.length > MAX_WORD_LENGTH) continue
-      const word = written.replace(/^docker:\/\//, '')
-      const isNamed = IMAGE_KEY.test(before) || before === 'images:' || word !== written
+      if (/^(?:-|:|name:|value:|default:?)$/.test(rawWord) || rawWord.length > MAX_WORD_LENGTH) continue
+      const word = rawWord.replace(/^docker:\/\//, '')
+      const followsImageKey = IMAGE_KEY.test(previousWord) || previousWord === 'images:' || word !== rawWord
       // Other command arguments must not be reported as images, because they may contain secrets, as in `-e
       // LOGIN=admin:secret`.
       const isArgument =
-        runs &&
-        line[at - 1] !== '=' &&
+        isRunCommand &&
+        line[offset - 1] !== '=' &&
         COMMON_TAG.test(word) &&
-        !/^(?:-[a-ce-hj-su-z]|--(?:volume|user|env|add-host|label|network))$/.test(before)
+        !/^(?:-[a-ce-hj-su-z]|--(?:volume|user|env|add-host|label|network))$/.test(previousWord)
       const isImage =
-        [QUALIFIED_IMAGE, KNOWN_REGISTRY_PREFIX, VERSIONED_IMAGE].some((form) => form.test(word)) ||
-        ((isNamed || isArgument) && TAGGED_IMAGE.test(word)) ||
-        ((isNamed || before === 'repository:') && NAMESPACED_IMAGE.test(word))
+        [QUALIFIED_IMAGE, KNOWN_REGISTRY_PREFIX, VERSIONED_IMAGE].some((pattern) => pattern.test(word)) ||
+        ((followsImageKey || isArgument) && TAGGED_IMAGE.test(word)) ||
+        ((followsImageKey || previousWord === 'repository:') && NAMESPACED_IMAGE.test(word))
       if (isImage && !NON_CONTAINER_IMAGE_FILE.test(word) && !word.includes('ENC'))
         uses.push({
           text: word,
           line: index + 1,
           skip: 'looks like an image, but appears in an unsupported file type or field',
         })
-      if ((builds && (isImage || /^(?:-t|--tag|image)$/.test(before))) || (isSkaffold && isNamed))
-        supplied.push(splitReference(word).name)
-      before = written
+      if ((isBuildCommand && (isImage || /^(?:-t|--tag|image)$/.test(previousWord))) || (isSkaffold && followsImageKey))
+        providedImages.push(splitReference(word).name)
+      previousWord = rawWord
     }
   }
   const variables = [...text.matchAll(/(?<![\w${]|ARG )([A-Z][A-Z0-9_]{0,99})(?:=\S|: +\S| +[?:]?= )/g)]
-  return { uses, supplied, variables: variables.map(([, name = '']) => name) }
+  return { uses, providedImages, variables: variables.map(([, name = '']) => name) }
 }

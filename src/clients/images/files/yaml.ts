@@ -1,8 +1,8 @@
 import { isAlias, isMap, isNode, isScalar, isSeq, LineCounter, parseAllDocuments, visit } from 'yaml'
 import type { Result } from '../../../core/result.ts'
 import { joinReference, splitReference } from '../reference.ts'
-import type { Compose } from './compose.ts'
-import { createImageUse, type ImageUse } from './use.ts'
+import type { ComposeFile } from './compose.ts'
+import { createImageUse, type ImageUse } from './image-use.ts'
 
 /** An entry of `images` in a kustomization, which rewrites the references with that name in the resources. */
 export type ImageOverride = Readonly<Record<'name' | 'newName' | 'newTag' | 'digest', string>> & {
@@ -21,15 +21,15 @@ export type YamlFile = {
   readonly name: string
   readonly text: string
   /** Returns the text of another file in the same folder, or an empty string if it does not exist. */
-  readonly beside: (name: string) => string
+  readonly readSiblingFile: (name: string) => string
   /**
    * Returns the reason why the Helm chart in the same folder might not pull the images in its values file, if there is
    * one.
    */
-  readonly chartDoubt: () => string | undefined
+  readonly getChartUncertainty: () => string | undefined
 }
 
-export const KUSTOMIZATION = /^kustomization\.ya?ml$|^Kustomization$/
+export const KUSTOMIZATION_FILE_PATTERN = /^kustomization\.ya?ml$|^Kustomization$/
 
 /**
  * The content of these keys is user-defined data or a schema, so an `image` key below them is not an image reference.
@@ -53,7 +53,7 @@ const MAX_MERGE_DEPTH = 4
 export type YamlImages = {
   readonly uses: readonly ImageUse[]
   readonly kustomization?: Kustomization
-  readonly compose?: Compose
+  readonly compose?: ComposeFile
   /** Names of images that Flux or Argo CD replaces. */
   readonly replaced?: readonly string[]
 }
@@ -62,33 +62,33 @@ export type YamlImages = {
  * Returns the images in Kubernetes objects, Compose files, Helm values and GitHub workflows. In other YAML files,
  * `image` is assumed to be a picture.
  */
-export function imagesInYaml(file: YamlFile): Result<YamlImages> {
-  const read = parseYamlDocuments(file.text)
-  if (!read.ok) {
-    if (!/(?<!\$)\{[{%]/.test(file.text)) return read
+export function findYamlImages(file: YamlFile): Result<YamlImages> {
+  const parsed = parseYamlDocuments(file.text)
+  if (!parsed.ok) {
+    if (!/(?<!\$)\{[{%]/.test(file.text)) return parsed
     return { ok: true, uses: [{ text: file.name, line: 1, skip: 'is a template' }] }
   }
-  const [first] = read.documents
-  if (first !== undefined && KUSTOMIZATION.test(file.name))
-    return { ok: true, uses: [], kustomization: kustomizationOf(first, file.text) }
-  const uses = read.documents.flatMap((root) => {
+  const [first] = parsed.documents
+  if (first !== undefined && KUSTOMIZATION_FILE_PATTERN.test(file.name))
+    return { ok: true, uses: [], kustomization: parseKustomization(first, file.text) }
+  const uses = parsed.documents.flatMap((root) => {
     if (root.at('apiVersion').text && root.at('kind').text) {
       const isCustom = root.at('apiVersion').text.includes('.')
-      return imagesInValues(root, { isChart: false, isCustom })
+      return findNestedImages(root, { isChart: false, isCustom })
     }
-    if (/values/i.test(file.name)) return imagesInValues(root, chartDefaultsOf(root, file))
-    return imagesInWorkflow(root)
+    if (/values/i.test(file.name)) return findNestedImages(root, readChartDefaults(root, file))
+    return findWorkflowImages(root)
   })
   const isCompose = first !== undefined && !first.at('kind').text && !/values/i.test(file.name)
-  const replaced = read.documents
+  const replaced = parsed.documents
     .flatMap((root) => [root.at('spec'), root.at('spec').at('source').at('kustomize')])
-    .flatMap((each) => each.at('images').values())
-    .map((each) => splitReference(each.at('name').text || each.text.replace(/=.*/, '')).name)
+    .flatMap((node) => node.at('images').values())
+    .map((node) => splitReference(node.at('name').text || node.text.replace(/=.*/, '')).name)
   return { ok: true, uses, replaced, compose: isCompose ? parseCompose(first) : undefined }
 }
 
-function parseCompose(root: YamlValue): Compose {
-  const texts = (value: YamlValue) => [value, ...value.values()].map(({ text }) => text).filter(Boolean)
+function parseCompose(root: YamlValue): ComposeFile {
+  const toStrings = (value: YamlValue) => [value, ...value.values()].map(({ text }) => text).filter(Boolean)
   const services = root
     .at('services')
     .entries()
@@ -101,20 +101,20 @@ function parseCompose(root: YamlValue): Compose {
   const includes = root
     .at('include')
     .values()
-    .flatMap((each) => {
-      const folder = each.at('project_directory').text
-      const envFiles = [...(folder ? [`${folder}/.env`] : []), ...texts(each.at('env_file'))]
-      return (each.text ? [each.text] : texts(each.at('path'))).map((path) => ({ path, envFiles }))
+    .flatMap((node) => {
+      const folder = node.at('project_directory').text
+      const envFiles = [...(folder ? [`${folder}/.env`] : []), ...toStrings(node.at('env_file'))]
+      return (node.text ? [node.text] : toStrings(node.at('path'))).map((path) => ({ path, envFiles }))
     })
   return { services, includes }
 }
 
-function imagesInWorkflow(root: YamlValue): ImageUse[] {
+function findWorkflowImages(root: YamlValue): ImageUse[] {
   const [jobs, action] = [root.at('jobs').values(), root.at('runs')]
   const containers = jobs.flatMap((job) => [job.at('container'), ...job.at('services').values()])
-  const steps = [...jobs, action].flatMap((each) => each.at('steps').values())
+  const steps = [...jobs, action].flatMap((node) => node.at('steps').values())
   return [
-    ...containers.flatMap((each) => [each, each.at('image')]).filter(({ text }) => text),
+    ...containers.flatMap((node) => [node, node.at('image')]).filter(({ text }) => text),
     ...[action.at('image'), ...steps.map((step) => step.at('uses'))].filter(({ text }) => text.startsWith('docker://')),
   ].map(({ text, line }) => createImageUse(text.replace('docker://', ''), line))
 }
@@ -127,33 +127,33 @@ type ImageDefaults = {
   readonly tag?: string
   readonly registry?: string
   readonly isCustom?: boolean
-  readonly doubt?: string
+  readonly uncertaintyReason?: string
 }
 
-function chartDefaultsOf(values: YamlValue, { name, beside, chartDoubt }: YamlFile): ImageDefaults {
-  const chart = parseYamlDocuments(beside('Chart.yaml'))
+function readChartDefaults(values: YamlValue, { name, readSiblingFile, getChartUncertainty }: YamlFile): ImageDefaults {
+  const chart = parseYamlDocuments(readSiblingFile('Chart.yaml'))
   const version = chart.ok ? chart.documents[0]?.at('appVersion').text : undefined
   // Other values files inherit omitted settings from values.yaml.
   const tag = /^values\.ya?ml$/.test(name) ? version : undefined
   const global = values.at('global')
   const hasRegistry = global.at('image').at('registry').text || global.at('registry').text || global.at('hub').text
-  const doubt = chartDoubt() ?? (hasRegistry ? 'the chart has a global registry' : undefined)
-  return { isChart: true, tag, registry: global.at('imageRegistry').text, doubt }
+  const uncertaintyReason = getChartUncertainty() ?? (hasRegistry ? 'the chart has a global registry' : undefined)
+  return { isChart: true, tag, registry: global.at('imageRegistry').text, uncertaintyReason }
 }
 
 /**
  * Searches a whole object for images, because operators, Flux and Argo CD keep images and Helm values in custom fields.
  */
-function imagesInValues(holder: YamlValue, outer: ImageDefaults, isList = false): ImageUse[] {
-  const defaults = holder.at('enabled').isFalse
-    ? { ...outer, doubt: 'the chart component that uses it is disabled' }
-    : outer
-  return holder.entries().flatMap(([key, value]) => {
+function findNestedImages(parent: YamlValue, parentDefaults: ImageDefaults, isList = false): ImageUse[] {
+  const defaults = parent.at('enabled').isFalse
+    ? { ...parentDefaults, uncertaintyReason: 'the chart component that uses it is disabled' }
+    : parentDefaults
+  return parent.entries().flatMap(([key, value]) => {
     if (SKIPPED_KEYS.has(key)) return []
-    if (key === 'image' && value.text) return [imageFromParts(value, holder, defaults)]
+    if (key === 'image' && value.text) return [assembleImageUse(value, parent, defaults)]
     const [repository, tag] = [value.at('repository'), value.at('tag')]
     if ((isList || /image$/i.test(key)) && repository.text)
-      return [imageFromParts(repository, value, { ...defaults, isChart: true })]
+      return [assembleImageUse(repository, value, { ...defaults, isChart: true })]
     if (/image$/i.test(key) && tag.text && !value.at('image').text)
       return [createImageUse(`The tag ${tag.text}`, tag.line, 'belongs to an image whose name is set by the chart')]
     // YAML aliases are skipped because their anchors are already searched. The chart's `appVersion` is the default tag
@@ -162,50 +162,55 @@ function imagesInValues(holder: YamlValue, outer: ImageDefaults, isList = false)
     const isCustom = defaults.isCustom && !/containers$/i.test(key)
     return value.isAlias
       ? []
-      : imagesInValues(value, { ...defaults, tag: undefined, isChart, isCustom }, key === 'images')
+      : findNestedImages(value, { ...defaults, tag: undefined, isChart, isCustom }, key === 'images')
   })
 }
 
-function imageFromParts(named: YamlValue, parts: YamlValue, defaults: ImageDefaults): ImageUse {
-  if (parts.at('imagePullPolicy').text === 'Never') return createImageUse(named.text, named.line, 'is never pulled')
+function assembleImageUse(nameValue: YamlValue, fields: YamlValue, defaults: ImageDefaults): ImageUse {
+  if (fields.at('imagePullPolicy').text === 'Never')
+    return createImageUse(nameValue.text, nameValue.line, 'is never pulled')
   // Policy engines such as Kyverno use the `image` key for wildcard patterns, which are not image references.
-  if (/[*?]|^!/.test(named.text)) return createImageUse(named.text, named.line, 'is a wildcard pattern')
-  const written = splitReference(named.text)
+  if (/[*?]|^!/.test(nameValue.text)) return createImageUse(nameValue.text, nameValue.line, 'is a wildcard pattern')
+  const reference = splitReference(nameValue.text)
   if (!defaults.isChart) {
-    const isPartial = defaults.isCustom && !written.tag && !written.digest
-    const doubt = isPartial
+    const isPartial = defaults.isCustom && !reference.tag && !reference.digest
+    const uncertaintyReason = isPartial
       ? 'a Kubernetes operator may add the tag, or it may not be a container image'
-      : defaults.doubt
-    return { ...createImageUse(named.text, named.line), doubt }
+      : defaults.uncertaintyReason
+    return { ...createImageUse(nameValue.text, nameValue.line), uncertaintyReason }
   }
-  const registry = parts.at('registry').text && (defaults.registry || parts.at('registry').text)
-  const digest = written.digest || parts.at('digest').text
-  const tag = written.tag || parts.at('tag').text || parts.at('imageTag').text || (digest ? '' : defaults.tag)
-  const text = joinReference({ name: registry ? `${registry}/${written.name}` : written.name, tag, digest })
-  const isElsewhere = defaults.registry && !registry
-  const doubt = defaults.doubt ?? (isElsewhere ? 'the chart has a global registry' : undefined)
-  return { ...createImageUse(text, named.line, tag || digest ? undefined : 'gets its tag from the chart'), doubt }
+  const registry = fields.at('registry').text && (defaults.registry || fields.at('registry').text)
+  const digest = reference.digest || fields.at('digest').text
+  const tag = reference.tag || fields.at('tag').text || fields.at('imageTag').text || (digest ? '' : defaults.tag)
+  const text = joinReference({ name: registry ? `${registry}/${reference.name}` : reference.name, tag, digest })
+  const mayUseGlobalRegistry = defaults.registry && !registry
+  const uncertaintyReason =
+    defaults.uncertaintyReason ?? (mayUseGlobalRegistry ? 'the chart has a global registry' : undefined)
+  return {
+    ...createImageUse(text, nameValue.line, tag || digest ? undefined : 'gets its tag from the chart'),
+    uncertaintyReason,
+  }
 }
 
-function kustomizationOf(root: YamlValue, text: string): Kustomization {
-  const listed = (...keys: string[]) =>
+function parseKustomization(root: YamlValue, text: string): Kustomization {
+  const listPaths = (...keys: string[]) =>
     keys
       .flatMap((key) => root.at(key).values())
-      .map((each) => each.text || each.at('path').text)
+      .map((node) => node.text || node.at('path').text)
       .filter(Boolean)
   return {
-    resources: listed('resources', 'bases', 'components'),
-    patches: listed('patches', 'patchesStrategicMerge', 'patchesJson6902', 'replacements', 'transformers'),
+    resources: listPaths('resources', 'bases', 'components'),
+    patches: listPaths('patches', 'patchesStrategicMerge', 'patchesJson6902', 'replacements', 'transformers'),
     setsImages: /\bimage["']?:|[/.]image\b(?![-/.:])/.test(text),
     overrides: root
       .at('images')
       .values()
-      .map((each) => ({
-        name: each.at('name').text,
-        newName: each.at('newName').text,
-        newTag: each.at('newTag').text,
-        digest: each.at('digest').text,
-        line: each.line,
+      .map((node) => ({
+        name: node.at('name').text,
+        newName: node.at('newName').text,
+        newTag: node.at('newTag').text,
+        digest: node.at('digest').text,
+        line: node.line,
       })),
   }
 }
@@ -241,10 +246,10 @@ class YamlValue {
   readonly #parseContext: YamlParseContext
   readonly isAlias: boolean
 
-  constructor(node: unknown, parsed: YamlParseContext) {
+  constructor(node: unknown, context: YamlParseContext) {
     this.isAlias = isAlias(node)
-    this.#node = this.isAlias ? parsed.targets.get(node) : node
-    this.#parseContext = parsed
+    this.#node = this.isAlias ? context.targets.get(node) : node
+    this.#parseContext = context
   }
 
   get exists(): boolean {
@@ -266,9 +271,9 @@ class YamlValue {
 
   /** Returns the entries of a map, or the items of a list with empty keys. */
   entries(): [key: string, value: YamlValue][] {
-    const inner = (node: unknown) => new YamlValue(node, this.#parseContext)
-    if (isMap(this.#node)) return this.#node.items.map(({ key, value }) => [inner(key).text, inner(value)])
-    return isSeq(this.#node) ? this.#node.items.map((item) => ['', inner(item)]) : []
+    const wrap = (node: unknown) => new YamlValue(node, this.#parseContext)
+    if (isMap(this.#node)) return this.#node.items.map(({ key, value }) => [wrap(key).text, wrap(value)])
+    return isSeq(this.#node) ? this.#node.items.map((item) => ['', wrap(item)]) : []
   }
 
   values(): YamlValue[] {
@@ -277,10 +282,10 @@ class YamlValue {
 
   /** Looks up a key in this map and in the maps that `<<` merges into it. */
   at(key: string, depth = 0): YamlValue {
-    const own = new YamlValue(isMap(this.#node) ? this.#node.get(key, true) : undefined, this.#parseContext)
-    if (own.exists || key === '<<' || depth === MAX_MERGE_DEPTH || !isMap(this.#node)) return own
+    const directValue = new YamlValue(isMap(this.#node) ? this.#node.get(key, true) : undefined, this.#parseContext)
+    if (directValue.exists || key === '<<' || depth === MAX_MERGE_DEPTH || !isMap(this.#node)) return directValue
     const merged = this.at('<<')
     const maps = isSeq(merged.#node) ? merged.values() : [merged]
-    return maps.map((map) => map.at(key, depth + 1)).find(({ exists }) => exists) ?? own
+    return maps.map((map) => map.at(key, depth + 1)).find(({ exists }) => exists) ?? directValue
   }
 }

@@ -64,7 +64,7 @@ export class Connection {
   readonly #base: URL
   readonly #tls: TlsSettings | undefined
   // TLS sessions are not cached, so the server presents its certificate on each connection.
-  #agent = newAgent()
+  #agent = createAgent()
   #pin: Pin | undefined
 
   constructor(base: URL, tls: TlsSettings | undefined) {
@@ -82,28 +82,28 @@ export class Connection {
       if (!loaded.ok) return failure('tls', `could not be verified: ${loaded.sentence}`, false)
       this.#pin = loaded.pin
     }
-    const kept = exchange.method === 'GET'
-    const first = await this.#sendOnce(exchange, kept)
+    const reuseConnection = exchange.method === 'GET'
+    const first = await this.#sendOnce(exchange, reuseConnection)
     // If the server had already closed the reused connection, the request is retried once on a new one.
-    const end = !first.ok && first.stale ? await this.#sendOnce(exchange, false) : first
-    if (end.ok) return toRawResponse(end)
-    const failed = failureOf(end, exchange.limit, this.#tls)
+    const result = !first.ok && first.stale ? await this.#sendOnce(exchange, false) : first
+    if (result.ok) return toRawResponse(result)
+    const exchangeFailure = toExchangeFailure(result, exchange.limit, this.#tls)
     // The trusted certificate is reloaded for the next request, because the CA file may have been replaced.
-    if (failed.code === 'tls') this.#pin = undefined
-    return failed
+    if (exchangeFailure.code === 'tls') this.#pin = undefined
+    return exchangeFailure
   }
 
-  #sendOnce(exchange: OutgoingRequest, kept: boolean): Promise<ExchangeResponse | ExchangeError> {
+  #sendOnce(exchange: OutgoingRequest, reuseConnection: boolean): Promise<ExchangeResponse | ExchangeError> {
     const { target, body, signal, limit } = exchange
-    const open = () => request(new URL(target, this.#base), this.#options(exchange, kept))
-    const keepBytes = limit.onOverflow === 'keep-end' ? limit.maxBytes : undefined
-    return send(open, { body, signal, pin: this.#pin, decode: decompress, maxBytes: maxBytesOf(limit), keepBytes })
+    const open = () => request(new URL(target, this.#base), this.#buildRequestOptions(exchange, reuseConnection))
+    const tailBytes = limit.onOverflow === 'keep-end' ? limit.maxBytes : undefined
+    return send(open, { body, signal, pin: this.#pin, decode: decompress, maxBytes: getReadLimit(limit), tailBytes })
   }
 
-  #options(exchange: OutgoingRequest, kept: boolean): RequestOptions {
+  #buildRequestOptions(exchange: OutgoingRequest, reuseConnection: boolean): RequestOptions {
     return {
       method: exchange.method,
-      agent: kept ? this.#agent : false,
+      agent: reuseConnection ? this.#agent : false,
       headers: {
         accept: 'application/json',
         'accept-encoding': 'gzip',
@@ -120,7 +120,7 @@ export class Connection {
   }
 }
 
-function maxBytesOf({ maxBytes, onOverflow }: BodyLimit): number {
+function getReadLimit({ maxBytes, onOverflow }: BodyLimit): number {
   return onOverflow === 'fail' ? maxBytes : maxBytes * READ_LIMIT_FACTOR
 }
 
@@ -130,7 +130,7 @@ function toRawResponse({ incoming, ...body }: ExchangeResponse): RawResponse {
   return { ...body, status: statusCode, reason: statusMessage, contentType, date: headers.date }
 }
 
-function newAgent(): Agent {
+function createAgent(): Agent {
   return new Agent({
     keepAlive: true,
     maxSockets: MAX_SOCKETS,
@@ -140,14 +140,14 @@ function newAgent(): Agent {
   })
 }
 
-function failureOf(broken: ExchangeError, limit: BodyLimit, tls: TlsSettings | undefined): ExchangeFailure {
-  const { cause, detail, sent, wireBytes } = broken
+function toExchangeFailure(error: ExchangeError, limit: BodyLimit, tls: TlsSettings | undefined): ExchangeFailure {
+  const { cause, detail, sent, wireBytes } = error
   if (cause === 'aborted') return failure('aborted', 'did not respond before the request was cancelled', sent)
   if (cause === 'invalid')
     return failure('rejected', `was not contacted because the request is not valid HTTP (${detail})`, false)
   if (cause === 'truncated')
     return failure('malformed-answer', `closed the connection mid-response after ${wireBytes} bytes`, true)
-  if (cause === 'too-large') return failure('too-large', `returned more than ${maxBytesOf(limit)} bytes`, true)
+  if (cause === 'too-large') return failure('too-large', `returned more than ${getReadLimit(limit)} bytes`, true)
   if (cause === 'untrusted') {
     return failure(
       tls !== undefined && 'fingerprint' in tls ? 'fingerprint-mismatch' : 'tls',

@@ -9,7 +9,7 @@ import { InMemorySecret } from '../../../config/secret.ts'
 import { ManualClock } from '../../../engine/testing/manual-clock.ts'
 import type { TlsSettings } from '../../../io/tls/pinning.ts'
 import type { ProxmoxAuth } from '../settings.ts'
-import { PveServer, type Script } from '../testing/pve-server.ts'
+import { PveServer, type ResponseScript } from '../testing/pve-server.ts'
 import { recordedStatus } from '../testing/recorded.ts'
 import { Endpoint } from './endpoint.ts'
 import { Semaphore } from './semaphore.ts'
@@ -25,7 +25,7 @@ afterEach(async () => {
   for (const each of open.splice(0).reverse()) await each.close()
 })
 
-async function serving(script: Script): Promise<PveServer> {
+async function serving(script: ResponseScript): Promise<PveServer> {
   const server = await new PveServer(key, script).start()
   open.push(server)
   return server
@@ -35,13 +35,13 @@ type Options = { readonly auth?: ProxmoxAuth; readonly tls?: TlsSettings | 'usua
 
 function endpointAt(url: string, options: Options = {}): Endpoint {
   const { auth = TOKEN, tls = { verify: false }, clock = new ManualClock() } = options
-  const parts = { clock, auth, timeoutMs: 10_000, overall: new Semaphore(4) }
+  const parts = { clock, auth, timeoutMs: 10_000, clusterSemaphore: new Semaphore(4) }
   const endpoint = new Endpoint({ url }, tls === 'usual' ? parts : { ...parts, tls })
   open.push(endpoint)
   return endpoint
 }
 
-async function failing(script: Script, options: Options = {}) {
+async function failing(script: ResponseScript, options: Options = {}) {
   const server = await serving(script)
   const outcome = await endpointAt(server.url, options).call(STATUS, FOR)
   if (outcome.ok) throw new Error('it was expected to fail')
@@ -79,7 +79,7 @@ describe('a call', () => {
     let calls = 0
     const server = await serving(() => {
       calls += 1
-      return calls === 2 ? { hangUp: true } : { data: [] }
+      return calls === 2 ? { disconnect: true } : { data: [] }
     })
     const endpoint = endpointAt(server.url)
     await endpoint.call(STATUS, FOR)
@@ -88,13 +88,13 @@ describe('a call', () => {
   })
 
   test('a write uses its own connection and is never sent twice', async () => {
-    const server = await serving(({ method }) => (method === 'POST' ? { hangUp: true } : { data: [] }))
+    const server = await serving(({ method }) => (method === 'POST' ? { disconnect: true } : { data: [] }))
     const endpoint = endpointAt(server.url)
     await endpoint.call(STATUS, FOR)
     const write = { method: 'POST', path: '/cluster/ha/status/arm-ha' } as const
     const outcome = await endpoint.call(write, { section: 'action' })
     expect(outcome).toMatchObject({ ok: false, code: 'unreachable', mayHaveArrived: true })
-    expect(server.askedFor('/cluster/ha/status/arm-ha')).toHaveLength(1)
+    expect(server.getRequestsForPath('/cluster/ha/status/arm-ha')).toHaveLength(1)
     expect(server.connections).toBe(2)
   })
 
@@ -252,7 +252,7 @@ describe('failed calls', () => {
 
   test.each([false, true])('a truncated response fails the call (gzip: %s)', async (gzip) => {
     const data = Array.from({ length: 500 }, (_, i) => `line ${i} ${Math.sin(i)}`)
-    expect(await failing(() => ({ data, gzip, cutAt: 900 }))).toMatchObject({
+    expect(await failing(() => ({ data, gzip, closeAfterBytes: 900 }))).toMatchObject({
       code: 'malformed-answer',
       sentence: expect.stringMatching(/closed the connection mid-response after 900 bytes/),
     })

@@ -1,15 +1,15 @@
 import type { ApiFailure } from '../../../core/cluster/types.ts'
+import { formatDurationText } from '../../../core/format.ts'
 import { isRecord, parseJson } from '../../../core/json.ts'
-import { durationText } from '../../../core/phrase.ts'
 import type { Failure, Result } from '../../../core/result.ts'
-import type { At } from '../../../core/time.ts'
+import type { Instant } from '../../../core/time.ts'
 import type { TlsSettings } from '../../../io/tls/pinning.ts'
 import type { Clock } from '../../../ports/clock.ts'
 import type { ApiCallStats } from '../../../ports/cluster.ts'
 import type { ProxmoxAuth, ProxmoxEndpoint } from '../settings.ts'
+import { type Authenticator, type AuthFailure, TicketSession, TokenAuthenticator } from './auth.ts'
 import { Connection, type RawResponse } from './connection.ts'
-import { type Authenticator, type AuthFailure, TicketSession, TokenAuthenticator } from './identity.ts'
-import { classifyErrorResponse, sanitizeText } from './refusals.ts'
+import { classifyErrorResponse, sanitizeText } from './errors.ts'
 import { type ApiRequest, encodeRequest, formatApiRequest } from './request.ts'
 import { Semaphore } from './semaphore.ts'
 
@@ -25,7 +25,7 @@ export type CallOptions = {
 export type ApiResponse = {
   readonly data: unknown
   /** The time at which the response arrived. */
-  readonly at: At
+  readonly at: Instant
   /** The node's clock from the `Date` header, and the local clock at the midpoint of the call, both in seconds. */
   readonly clockS?: number
   readonly clockOursS: number
@@ -34,22 +34,22 @@ export type TextResponse = Omit<ApiResponse, 'data'> & { readonly text: string; 
 
 export type CallFailure = Failure<{
   code: ApiFailure
-  at: At
+  at: Instant
   /** Whether a write may have taken effect despite the failure. */
   mayHaveArrived: boolean
 }>
 export type CallOutcome<T> = Result<{ value: T }, CallFailure>
 
-export type EndpointParts = {
+export type EndpointDeps = {
   readonly clock: Clock
   readonly auth: ProxmoxAuth
   readonly tls?: TlsSettings
   readonly timeoutMs: number
   /** The concurrency limit that all endpoints of a cluster share. */
-  readonly overall: Semaphore
+  readonly clusterSemaphore: Semaphore
 }
 
-const MAX_BYTES = 8 * 1024 * 1024
+const MAX_RESPONSE_BYTES = 8 * 1024 * 1024
 /** Each endpoint allows one concurrent call for each of the three polling loops, one for checks, and one on demand. */
 const MAX_CONCURRENT_CALLS = 5
 
@@ -57,23 +57,22 @@ const MAX_CONCURRENT_CALLS = 5
 export class Endpoint {
   /** The address as it is displayed, such as `https://10.0.0.1:8006`. It never includes a user or a path. */
   readonly name: string
-  readonly #parts: EndpointParts
+  readonly #deps: EndpointDeps
   readonly #connection: Connection | undefined
   readonly #authenticator: Authenticator
   readonly #stats: CallStats
   readonly #redact = (text: string) => this.#authenticator.redact(text)
   readonly #callSemaphore = new Semaphore(MAX_CONCURRENT_CALLS)
-  readonly #closing = new AbortController()
+  readonly #closeController = new AbortController()
   #node: string | undefined
 
-  constructor(settings: ProxmoxEndpoint, parts: EndpointParts) {
+  constructor(settings: ProxmoxEndpoint, deps: EndpointDeps) {
     const url = URL.parse(settings.url)
-    const tls = settings.tls ?? parts.tls
+    const tls = settings.tls ?? deps.tls
     this.name = url === null || url.origin === 'null' ? settings.url : url.origin
-    this.#parts = parts
+    this.#deps = deps
     this.#connection = url?.protocol === 'https:' ? new Connection(new URL(url.origin), tls) : undefined
-    this.#authenticator =
-      parts.auth.kind === 'token' ? new TokenAuthenticator(parts.auth) : new TicketSession(parts.auth)
+    this.#authenticator = deps.auth.kind === 'token' ? new TokenAuthenticator(deps.auth) : new TicketSession(deps.auth)
     this.#stats = new CallStats(this.name)
   }
 
@@ -87,20 +86,20 @@ export class Endpoint {
   }
 
   close(): void {
-    this.#closing.abort()
+    this.#closeController.abort()
     this.#connection?.close()
   }
 
   async call(request: ApiRequest, options: CallOptions): Promise<CallOutcome<ApiResponse>> {
-    const answer = await this.callText(request, options, 'fail')
-    if (!answer.ok) return answer
-    const { text, droppedBytes: _, ...times } = answer.value
+    const response = await this.callText(request, options, 'fail')
+    if (!response.ok) return response
+    const { text, droppedBytes: _, ...timestamps } = response.value
     const body = parseJson(text)
     if (body === undefined) return this.#callFailure(request, 'malformed-answer', describeInvalidJson(text), true)
     if (!isRecord(body) || !('data' in body)) {
       return this.#callFailure(request, 'malformed-answer', 'returned JSON that is not from the Proxmox API', true)
     }
-    return { ok: true, value: { ...times, data: body.data } }
+    return { ok: true, value: { ...timestamps, data: body.data } }
   }
 
   /** Returns the raw body of a 200 response. With `keep-end`, an oversized body is truncated to its end. */
@@ -109,19 +108,19 @@ export class Endpoint {
     options: CallOptions,
     onOverflow: 'fail' | 'keep-end',
   ): Promise<CallOutcome<TextResponse>> {
-    const { clock, timeoutMs, overall } = this.#parts
+    const { clock, timeoutMs, clusterSemaphore } = this.#deps
     const deadline = new Deadline(clock, timeoutMs * (options.timeoutFactor ?? 1), [
-      this.#closing.signal,
+      this.#closeController.signal,
       options.signal,
     ])
     try {
       if (!(await this.#callSemaphore.take(deadline.signal))) return this.#ended(request, deadline, false)
       try {
-        if (!(await overall.take(deadline.signal))) return this.#ended(request, deadline, false)
+        if (!(await clusterSemaphore.take(deadline.signal))) return this.#ended(request, deadline, false)
         try {
           return await this.#sendAuthenticated(request, options, onOverflow, deadline)
         } finally {
-          overall.release()
+          clusterSemaphore.release()
         }
       } finally {
         this.#callSemaphore.release()
@@ -138,29 +137,36 @@ export class Endpoint {
     deadline: Deadline,
   ): Promise<CallOutcome<TextResponse>> {
     const login = {
-      clock: this.#parts.clock,
+      clock: this.#deps.clock,
       post: (params: Readonly<Record<string, string>>) => this.#logIn(params, deadline),
     }
     for (let attempt = 1; ; attempt += 1) {
-      const shown = await this.#authenticator.headers(request.method, login)
+      const authResult = await this.#authenticator.headers(request.method, login)
       if (deadline.signal.aborted) return this.#ended(request, deadline, false)
-      if (!shown.ok) return this.#callFailure(request, shown.code, shown.sentence, false)
-      const limit = { maxBytes: options.maxBytes ?? MAX_BYTES, onOverflow }
-      const sent = this.#parts.clock.now()
-      const answer = await this.#exchange(request, shown.headers, limit, deadline)
-      const at = this.#parts.clock.now()
-      const refusal =
-        answer.ok && answer.status !== 200 ? classifyErrorResponse(answer, request.method, this.#redact) : undefined
-      const code = answer.ok ? refusal?.code : deadline.passed ? 'timeout' : answer.code
-      this.#stats.count(options.section, at.monoMs - sent.monoMs, answer.ok ? answer.wireBytes : 0, code)
-      if (!answer.ok) {
-        if (deadline.signal.aborted) return this.#ended(request, deadline, answer.mayHaveArrived)
-        return this.#callFailure(request, answer.code, answer.sentence, answer.mayHaveArrived)
+      if (!authResult.ok) return this.#callFailure(request, authResult.code, authResult.sentence, false)
+      const limit = { maxBytes: options.maxBytes ?? MAX_RESPONSE_BYTES, onOverflow }
+      const sentAt = this.#deps.clock.now()
+      const response = await this.#exchange(request, authResult.headers, limit, deadline)
+      const at = this.#deps.clock.now()
+      const apiError =
+        response.ok && response.status !== 200
+          ? classifyErrorResponse(response, request.method, this.#redact)
+          : undefined
+      const code = response.ok ? apiError?.code : deadline.passed ? 'timeout' : response.code
+      this.#stats.count(options.section, at.monoMs - sentAt.monoMs, response.ok ? response.wireBytes : 0, code)
+      if (!response.ok) {
+        if (deadline.signal.aborted) return this.#ended(request, deadline, response.mayHaveArrived)
+        return this.#callFailure(request, response.code, response.sentence, response.mayHaveArrived)
       }
-      if (refusal === undefined) return { ok: true, value: withTimestamps(answer, sent, at) }
+      if (apiError === undefined) return { ok: true, value: withTimestamps(response, sentAt, at) }
       // The client logs in again once, because the ticket may have expired or the cluster may have changed its key.
-      if (refusal.code === 'unauthorized' && attempt === 1 && this.#authenticator.refused(shown.headers)) continue
-      return this.#callFailure(request, refusal.code, refusal.sentence, mayHaveArrived(answer.status, refusal.code))
+      if (apiError.code === 'unauthorized' && attempt === 1 && this.#authenticator.refused(authResult.headers)) continue
+      return this.#callFailure(
+        request,
+        apiError.code,
+        apiError.sentence,
+        mayHaveArrived(response.status, apiError.code),
+      )
     }
   }
 
@@ -169,15 +175,16 @@ export class Endpoint {
     deadline: Deadline,
   ): Promise<Result<{ data: unknown }, AuthFailure>> {
     const request = { method: 'POST', path: '/access/ticket', params } as const
-    const answer = await this.#exchange(request, {}, { maxBytes: 65_536, onOverflow: 'fail' }, deadline)
-    const refusal = answer.ok && answer.status !== 200 ? classifyErrorResponse(answer, 'POST', this.#redact) : undefined
-    this.#stats.count('login', 0, answer.ok ? answer.wireBytes : 0, answer.ok ? refusal?.code : answer.code)
-    if (!answer.ok) return answer
-    if (refusal !== undefined) return { ok: false, ...refusal }
+    const response = await this.#exchange(request, {}, { maxBytes: 65_536, onOverflow: 'fail' }, deadline)
+    const apiError =
+      response.ok && response.status !== 200 ? classifyErrorResponse(response, 'POST', this.#redact) : undefined
+    this.#stats.count('login', 0, response.ok ? response.wireBytes : 0, response.ok ? apiError?.code : response.code)
+    if (!response.ok) return response
+    if (apiError !== undefined) return { ok: false, ...apiError }
     try {
-      return { ok: true, data: (JSON.parse(answer.text) as { readonly data?: unknown }).data }
+      return { ok: true, data: (JSON.parse(response.text) as { readonly data?: unknown }).data }
     } catch {
-      return { ok: false, code: 'malformed-answer', sentence: describeInvalidJson(answer.text) }
+      return { ok: false, code: 'malformed-answer', sentence: describeInvalidJson(response.text) }
     }
   }
 
@@ -205,17 +212,17 @@ export class Endpoint {
   #ended(request: ApiRequest, deadline: Deadline, mayHaveArrived: boolean): CallFailure {
     if (!deadline.passed)
       return this.#callFailure(request, 'aborted', 'did not respond before the request was cancelled', mayHaveArrived)
-    const sentence = `did not send a complete response within ${durationText(deadline.ms)}`
+    const sentence = `did not send a complete response within ${formatDurationText(deadline.ms)}`
     return this.#callFailure(request, 'timeout', sentence, mayHaveArrived)
   }
 
   #callFailure(request: ApiRequest, code: ApiFailure, sentence: string, mayHaveArrived: boolean): CallFailure {
-    const place = this.#node === undefined ? this.name : `${this.#node} (${this.name})`
+    const endpointLabel = this.#node === undefined ? this.name : `${this.#node} (${this.name})`
     return {
       ok: false,
       code,
-      sentence: `${place} ${sentence} (${formatApiRequest(request)}).`,
-      at: this.#parts.clock.now(),
+      sentence: `${endpointLabel} ${sentence} (${formatApiRequest(request)}).`,
+      at: this.#deps.clock.now(),
       mayHaveArrived,
     }
   }
@@ -223,16 +230,16 @@ export class Endpoint {
 
 const MAX_CLOCK_SAMPLE_MS = 2000
 
-function withTimestamps(answer: RawResponse, sent: At, at: At): TextResponse {
-  const date = Date.parse(answer.date ?? '')
+function withTimestamps(response: RawResponse, sentAt: Instant, at: Instant): TextResponse {
+  const date = Date.parse(response.date ?? '')
   return {
-    text: answer.text,
-    droppedBytes: answer.droppedBytes,
+    text: response.text,
+    droppedBytes: response.droppedBytes,
     at,
     // The `Date` header is truncated to whole seconds, so half a second is added. The header is ignored if the response
     // was slow, because the node could have read its clock at any point during the call.
-    ...(Number.isNaN(date) || at.monoMs - sent.monoMs > MAX_CLOCK_SAMPLE_MS ? {} : { clockS: date / 1000 + 0.5 }),
-    clockOursS: (sent.wallMs + at.wallMs) / 2000,
+    ...(Number.isNaN(date) || at.monoMs - sentAt.monoMs > MAX_CLOCK_SAMPLE_MS ? {} : { clockS: date / 1000 + 0.5 }),
+    clockOursS: (sentAt.wallMs + at.wallMs) / 2000,
   }
 }
 
@@ -259,21 +266,21 @@ const MIN_REAL_TIMEOUT_MS = 1_000
 class Deadline {
   readonly ms: number
   readonly #abortController = new AbortController()
-  readonly #clock = new AbortController()
+  readonly #timerController = new AbortController()
   readonly #parentSignals: readonly AbortSignal[]
   readonly #abort = () => this.#abortController.abort()
   #timedOut = false
   #ended = false
 
-  constructor(clock: Clock, ms: number, others: readonly (AbortSignal | undefined)[]) {
+  constructor(clock: Clock, ms: number, parentSignals: readonly (AbortSignal | undefined)[]) {
     this.ms = ms
-    this.#parentSignals = others.filter((each) => each !== undefined)
-    for (const other of this.#parentSignals) {
-      if (other.aborted) this.#abortController.abort()
-      other.addEventListener('abort', this.#abort, { once: true })
+    this.#parentSignals = parentSignals.filter((signal) => signal !== undefined)
+    for (const parentSignal of this.#parentSignals) {
+      if (parentSignal.aborted) this.#abortController.abort()
+      parentSignal.addEventListener('abort', this.#abort, { once: true })
     }
     const limitMs = Math.max(ms, Math.min(ms, MIN_REAL_TIMEOUT_MS) * clock.pace)
-    void clock.sleep(limitMs, this.#clock.signal).then(() => {
+    void clock.sleep(limitMs, this.#timerController.signal).then(() => {
       if (this.#ended || this.#abortController.signal.aborted) return
       this.#timedOut = true
       this.#abortController.abort()
@@ -291,9 +298,9 @@ class Deadline {
 
   end(): void {
     this.#ended = true
-    for (const other of this.#parentSignals) other.removeEventListener('abort', this.#abort)
+    for (const parentSignal of this.#parentSignals) parentSignal.removeEventListener('abort', this.#abort)
     // If no abort reason were given, Node.js would create an exception with a stack trace for every call.
-    this.#clock.abort('ended')
+    this.#timerController.abort('ended')
   }
 }
 
@@ -314,23 +321,23 @@ class CallStats {
   }
 
   count(section: string, durationMs: number, bytes: number, error: ApiFailure | undefined): void {
-    let counted = this.#bySection.get(section)
-    if (counted === undefined) {
-      counted = { calls: 0, bytes: 0, errors: {}, lastDurationMs: 0 }
-      this.#bySection.set(section, counted)
+    let counters = this.#bySection.get(section)
+    if (counters === undefined) {
+      counters = { calls: 0, bytes: 0, errors: {}, lastDurationMs: 0 }
+      this.#bySection.set(section, counters)
     }
-    counted.calls += 1
-    counted.bytes += bytes
-    counted.lastDurationMs = durationMs
-    if (error !== undefined) counted.errors[error] = (counted.errors[error] ?? 0) + 1
+    counters.calls += 1
+    counters.bytes += bytes
+    counters.lastDurationMs = durationMs
+    if (error !== undefined) counters.errors[error] = (counters.errors[error] ?? 0) + 1
   }
 
   list(): ApiCallStats[] {
-    return [...this.#bySection].map(([section, counted]) => ({
+    return [...this.#bySection].map(([section, counters]) => ({
       endpoint: this.#endpoint,
       section,
-      ...counted,
-      errors: { ...counted.errors },
+      ...counters,
+      errors: { ...counters.errors },
     }))
   }
 }

@@ -20,17 +20,17 @@ const API_BASE_PATH = '/api2/json'
  * forms at both. Booleans are sent as 0 and 1.
  */
 export function encodeRequest({ method, path, params = {} }: ApiRequest): EncodedRequest {
-  const inPath = new Set<string>()
-  const filled = path.replace(/\{([^}]+)\}/g, (_, name: string) => {
-    inPath.add(name)
+  const pathParams = new Set<string>()
+  const resolvedPath = path.replace(/\{([^}]+)\}/g, (_, name: string) => {
+    pathParams.add(name)
     return encodeURIComponent(String(params[name] ?? ''))
   })
   const form = Object.entries(params)
-    .filter(([name, value]) => value !== undefined && !inPath.has(name))
-    .map(([name, value]) => `${encodeURIComponent(name)}=${encodeURIComponent(formValue(value ?? ''))}`)
+    .filter(([name, value]) => value !== undefined && !pathParams.has(name))
+    .map(([name, value]) => `${encodeURIComponent(name)}=${encodeURIComponent(toFormValue(value ?? ''))}`)
     .join('&')
-  if (method === 'POST' || method === 'PUT') return { target: API_BASE_PATH + filled, body: form }
-  return { target: API_BASE_PATH + filled + (form === '' ? '' : `?${form}`) }
+  if (method === 'POST' || method === 'PUT') return { target: API_BASE_PATH + resolvedPath, body: form }
+  return { target: API_BASE_PATH + resolvedPath + (form === '' ? '' : `?${form}`) }
 }
 
 /** Formats a request for error messages, such as `GET /nodes/pve1/status`. */
@@ -38,6 +38,6 @@ export function formatApiRequest({ method, path, params = {} }: ApiRequest): str
   return `${method} ${path.replace(/\{([^}]+)\}/g, (_, name: string) => String(params[name] ?? name))}`
 }
 
-function formValue(value: string | number | boolean): string {
+function toFormValue(value: string | number | boolean): string {
   return typeof value === 'boolean' ? String(Number(value)) : String(value)
 }

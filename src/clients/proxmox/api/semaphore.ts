@@ -16,16 +16,16 @@ export class Semaphore {
       return true
     }
     return new Promise((resolve) => {
-      const go = () => {
-        signal.removeEventListener('abort', giveUp)
+      const onSlotFree = () => {
+        signal.removeEventListener('abort', onAbort)
         resolve(true)
       }
-      const giveUp = () => {
-        this.#waiters.delete(go)
+      const onAbort = () => {
+        this.#waiters.delete(onSlotFree)
         resolve(false)
       }
-      this.#waiters.add(go)
-      signal.addEventListener('abort', giveUp, { once: true })
+      this.#waiters.add(onSlotFree)
+      signal.addEventListener('abort', onAbort, { once: true })
     })
   }
 

@@ -1,10 +1,10 @@
-import { flag, maybeNumber, type Row, row, text } from '../../../core/loose.ts'
+import { asBoolean, asRow, asText, maybeNumber, type Row } from '../../../core/lenient-parse.ts'
 import { failure } from '../../../core/result.ts'
 import { elapsedMs } from '../../../core/time.ts'
 import type { Vm, VmOutcome } from '../../../ports/vms.ts'
-import { sanitizeText } from '../api/refusals.ts'
+import { sanitizeText } from '../api/errors.ts'
 import type { ApiRequest } from '../api/request.ts'
-import type { ClusterClient } from '../asking/cluster-client.ts'
+import type { ClusterClient } from '../client/cluster-client.ts'
 
 /** Responses are limited in size because the guest controls its agent and may not be trusted. */
 const MAX_RESPONSE_BYTES = 64 * 1024
@@ -26,14 +26,18 @@ export class GuestAgent {
     this.#signal = signal
   }
 
-  async call(method: 'GET' | 'POST', command: string, more?: ApiRequest['params']): Promise<VmOutcome<Row>> {
+  async call(method: 'GET' | 'POST', command: string, extraParams?: ApiRequest['params']): Promise<VmOutcome<Row>> {
     const { node, vmid } = this.#vm
-    const request = { method, path: `/nodes/{node}/qemu/{vmid}/agent/${command}`, params: { node, vmid, ...more } }
+    const request = {
+      method,
+      path: `/nodes/{node}/qemu/{vmid}/agent/${command}`,
+      params: { node, vmid, ...extraParams },
+    }
     const options = { section: 'agent', signal: this.#signal, maxBytes: MAX_RESPONSE_BYTES }
     // The call is sent as a write so that it is not retried, because an unresponsive agent blocks a pvedaemon worker
     // for 3 s each time.
     const outcome = await this.#cluster.ask('write', node, (endpoint) => endpoint.call(request, options))
-    if (outcome.ok) return { ok: true, value: row(outcome.value.data) ?? {} }
+    if (outcome.ok) return { ok: true, value: asRow(outcome.value.data) ?? {} }
     // Proxmox returns status 500 for all of these errors, so only the text distinguishes them.
     const { sentence } = outcome
     const error = /Agent error: (.*)/.exec(sentence)?.[1]
@@ -48,7 +52,7 @@ export class GuestAgent {
   /** Reads a file in the guest. The value is undefined if the file does not exist. */
   async read(file: string): Promise<VmOutcome<string | undefined>> {
     const outcome = await this.call('GET', 'file-read', { file })
-    if (outcome.ok) return { ok: true, value: text(outcome.value.content).trim() }
+    if (outcome.ok) return { ok: true, value: asText(outcome.value.content).trim() }
     const isAbsent = outcome.code === 'agent-error' && outcome.sentence.includes('No such file')
     return isAbsent ? { ok: true, value: undefined } : outcome
   }
@@ -62,14 +66,14 @@ export class GuestAgent {
     const input = `export PATH=/usr/sbin:/usr/bin:/sbin:/bin LC_ALL=C\n${script}\n`
     const started = await this.call('POST', 'exec', { command: '/bin/sh', 'input-data': input })
     if (!started.ok) return started
-    const began = clock.now()
-    while (elapsedMs(began, clock.now()) < SCRIPT_TIMEOUT_MS) {
+    const startedAt = clock.now()
+    while (elapsedMs(startedAt, clock.now()) < SCRIPT_TIMEOUT_MS) {
       const status = await this.call('GET', 'exec-status', { pid: maybeNumber(started.value.pid) })
       if (!status.ok) return failure('timeout', `The result of the command is unknown. ${status.sentence}`)
       const { exited, exitcode, 'out-data': out, 'err-data': err } = status.value
-      if (maybeNumber(exitcode) === 0) return { ok: true, value: text(out) }
-      if (flag(exited))
-        return failure('agent-error', `The command failed in the guest: ${sanitizeText(text(err).slice(-300))}`)
+      if (maybeNumber(exitcode) === 0) return { ok: true, value: asText(out) }
+      if (asBoolean(exited))
+        return failure('agent-error', `The command failed in the guest: ${sanitizeText(asText(err).slice(-300))}`)
       await clock.sleep(SCRIPT_POLL_INTERVAL_MS, this.#signal)
     }
     return failure('timeout', 'The command in the guest did not finish within a minute.')

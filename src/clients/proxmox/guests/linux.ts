@@ -1,7 +1,7 @@
 import { failure } from '../../../core/result.ts'
 import type { GuestBoot, GuestInspection } from '../../../core/state/features/guests.ts'
 import type { VmOutcome } from '../../../ports/vms.ts'
-import { sanitizeText } from '../api/refusals.ts'
+import { sanitizeText } from '../api/errors.ts'
 import type { GuestAgent } from './agent.ts'
 
 // This file reads state and runs scripts in a Linux guest. test/peers/guest-watchdog.test.ts tests it on Debian's
@@ -11,18 +11,20 @@ const WATCHDOG_SYSFS_DIR = '/sys/class/watchdog'
 /** Several devices are checked, because the q35 chipset's watchdog or softdog may be registered before the i6300esb. */
 const WATCHDOG_DEVICE_NAMES = ['watchdog0', 'watchdog1', 'watchdog2']
 /** The WDIOF_CARDRESET bit in `bootstatus`. */
-const CARD_RESET = 32
+const WDIOF_CARDRESET = 32
 /** The `max_timeout` of the i6300esb driver. */
 const MAX_TIMEOUT_S = 2046
 const MAX_LISTED_ITEMS = 8
 
-export async function readGuestBootInfo(agent: GuestAgent, known?: GuestBoot): Promise<VmOutcome<GuestBoot>> {
-  const read = await agent.read('/proc/sys/kernel/random/boot_id')
-  if (!read.ok) return read
-  const id = read.value ?? ''
+export async function readGuestBootInfo(agent: GuestAgent, previousBoot?: GuestBoot): Promise<VmOutcome<GuestBoot>> {
+  const bootIdFile = await agent.read('/proc/sys/kernel/random/boot_id')
+  if (!bootIdFile.ok) return bootIdFile
+  const id = bootIdFile.value ?? ''
   if (!/^[0-9a-f-]{36}$/.test(id)) return failure('agent-error', 'The guest does not run Linux.')
   const timer =
-    known?.id === id && known.timer ? ({ ok: true, value: known.timer } as const) : await findWatchdogDevice(agent)
+    previousBoot?.id === id && previousBoot.timer
+      ? ({ ok: true, value: previousBoot.timer } as const)
+      : await findWatchdogDevice(agent)
   if (!timer.ok) return timer
   if (timer.value === undefined) return { ok: true, value: { id } }
   const state = await agent.read(`${WATCHDOG_SYSFS_DIR}/${timer.value.name}/state`)
@@ -37,9 +39,9 @@ async function findWatchdogDevice(agent: GuestAgent): Promise<VmOutcome<Watchdog
     if (!identity.ok) return identity
     if (identity.value?.startsWith('i6300ESB')) return readWatchdogDevice(agent, name)
     if (identity.value !== undefined) continue
-    const exists = await agent.read(`${WATCHDOG_SYSFS_DIR}/${name}/dev`)
-    if (!exists.ok) return exists
-    if (exists.value === undefined) break
+    const devFile = await agent.read(`${WATCHDOG_SYSFS_DIR}/${name}/dev`)
+    if (!devFile.ok) return devFile
+    if (devFile.value === undefined) break
     return failure('agent-error', 'The guest’s kernel does not expose the watchdog state (CONFIG_WATCHDOG_SYSFS).')
   }
   return { ok: true, value: undefined }
@@ -54,7 +56,7 @@ async function readWatchdogDevice(agent: GuestAgent, name: string): Promise<VmOu
   if (!Number.isInteger(timeoutS) || timeoutS < 1 || timeoutS > MAX_TIMEOUT_S) {
     return failure('agent-error', 'The guest reports an invalid watchdog timeout.')
   }
-  return { ok: true, value: { name, timeoutS, causedBoot: (Number(status.value) & CARD_RESET) !== 0 } }
+  return { ok: true, value: { name, timeoutS, causedBoot: (Number(status.value) & WDIOF_CARDRESET) !== 0 } }
 }
 
 /** This script is read-only. In particular, it never opens the watchdog device, which would start the timer. */
@@ -69,20 +71,20 @@ ls -l /proc/[0-9]*/fd 2>/dev/null |
   awk -F/ '/^\/proc\// { pid = $3 } / -> \/dev\/watchdog[0-9]*$/ { print pid, $NF }' |
   while read -r pid timer; do echo "feeder $timer $(cat "/proc/$pid/comm")"; done`
 
-export function readInspection(output: string): GuestInspection | undefined {
+export function parseGuestInspection(output: string): GuestInspection | undefined {
   const lines = output.split('\n')
-  const values = (key: string) =>
+  const getValues = (key: string) =>
     lines
       .flatMap((line) => (line.startsWith(`${key} `) ? [sanitizeText(line.slice(key.length))] : []))
       .slice(0, MAX_LISTED_ITEMS)
-  const [kernel] = values('kernel')
-  const module = (['loaded', 'available', 'missing'] as const).find((each) => each === values('module')[0])
+  const [kernel] = getValues('kernel')
+  const module = (['loaded', 'available', 'missing'] as const).find((state) => state === getValues('module')[0])
   if (kernel === undefined || module === undefined) return undefined
-  const feeders = values('feeder').map((value) => {
+  const feeders = getValues('feeder').map((value) => {
     const [timer = '', ...program] = value.split(' ')
     return { timer: timer === 'watchdog' ? 'watchdog0' : timer, program: program.join(' ') }
   })
-  return { kernel, module, blacklists: values('blacklist'), feeders }
+  return { kernel, module, blacklists: getValues('blacklist'), feeders }
 }
 
 /**
@@ -90,7 +92,7 @@ export function readInspection(output: string): GuestInspection | undefined {
  * because either could restart the guest without its watchdog. The panic is delayed so that the agent can still report
  * the exit code.
  */
-export function kernelPanicScript(fallbackS: number): string {
+export function buildKernelPanicScript(fallbackS: number): string {
   return `set -e
 [ -w /proc/sysrq-trigger ] || { echo '/proc/sysrq-trigger is not writable' >&2; exit 1; }
 if grep -qsx 1 /sys/kernel/kexec_crash_loaded; then kexec -p -u || kexec -s -p -u; fi

@@ -3,15 +3,15 @@ import { SECTIONS } from '../../../core/cluster/sections.ts'
 import type { Section } from '../../../core/cluster/types.ts'
 import { ManualClock } from '../../../engine/testing/manual-clock.ts'
 import { fakeEndpoint } from '../testing/fake-endpoint.ts'
-import { pveNode } from '../testing/pve-node.ts'
-import type { ReceivedRequest, Script, ScriptedResponse } from '../testing/pve-server.ts'
-import { violations } from '../testing/schema.ts'
+import { pveNodeScript } from '../testing/pve-node.ts'
+import type { ReceivedRequest, ResponseScript, ScriptedResponse } from '../testing/pve-server.ts'
+import { findSchemaViolations } from '../testing/schema.ts'
 import { EndpointPoller } from './endpoint-poller.ts'
 
 const POLL_MS = 15_000
 const HANGS: ScriptedResponse = { after: new Promise(() => {}) }
 
-function polling(script: Script, options: { readonly once?: boolean; readonly node?: string } = {}) {
+function polling(script: ResponseScript, options: { readonly once?: boolean; readonly node?: string } = {}) {
   const clock = new ManualClock()
   const endpoint = fakeEndpoint('https://10.99.0.1:8006', clock, script)
   const wanted = { all: true, once: options.once ?? true }
@@ -36,7 +36,7 @@ const ageMs = (poller: EndpointPoller, clock: ManualClock, section: Section) =>
 
 describe('a responding node', () => {
   test('all sections of a node are read within a minute, and an unsupported or forbidden section fails alone', async () => {
-    const { clock, poller } = polling(pveNode('pve1'))
+    const { clock, poller } = polling(pveNodeScript('pve1'))
     await clock.pass(61_000)
     expect(Object.keys(poller.reads).sort()).toEqual(SECTIONS.filter((section) => section !== 'ceph').sort())
     expect(Object.entries(poller.errors).map(([section, { code }]) => [section, code])).toEqual([
@@ -54,16 +54,16 @@ describe('a responding node', () => {
   })
 
   test('the poller sends only requests that match the API schema', async () => {
-    const { clock, endpoint, poller } = polling(pveNode('pve1'))
+    const { clock, endpoint, poller } = polling(pveNodeScript('pve1'))
     await clock.pass(120_000)
-    const wrong = endpoint.asked.flatMap(({ method, path, params }) => violations(method, path, params))
+    const wrong = endpoint.asked.flatMap(({ method, path, params }) => findSchemaViolations(method, path, params))
     expect(wrong).toEqual([])
     expect(new Set(endpoint.asked.map(({ path }) => path)).size).toBeGreaterThan(18)
     await poller.close()
   })
 
   test('the poller makes the expected number of requests per hour, and no unneeded ones', async () => {
-    const { clock, poller, calls, endpoint } = polling(pveNode('pve1'))
+    const { clock, poller, calls, endpoint } = polling(pveNodeScript('pve1'))
     await clock.pass(3_600_000)
     // Each interval is a random 0.9 to 1 times the poll interval, and 0.95 in this test.
     expect(calls('/cluster/status')).toBeCloseTo(3600 / 14.25, -1)
@@ -79,7 +79,7 @@ describe('a responding node', () => {
   })
 
   test('the view of a responding node is never older than two polls', async () => {
-    const { clock, poller } = polling(pveNode('pve1'))
+    const { clock, poller } = polling(pveNodeScript('pve1'))
     await clock.pass(20_000)
     for (let second = 0; second < 300; second += 1) {
       await clock.pass(1_000)
@@ -91,7 +91,7 @@ describe('a responding node', () => {
   })
 
   test('cluster-wide sections are polled only on the chosen endpoint', async () => {
-    const { clock, poller, calls, wanted } = polling(pveNode('pve1'), { once: false })
+    const { clock, poller, calls, wanted } = polling(pveNodeScript('pve1'), { once: false })
     await clock.pass(120_000)
     expect(calls('/cluster/config/nodes') + calls('/cluster/backup') + calls('/cluster/ceph/status')).toBe(0)
     wanted.once = true
@@ -103,7 +103,7 @@ describe('a responding node', () => {
 
   test('a section that hangs does not delay the quick sections', async () => {
     const slow = (asked: ReceivedRequest) => (/storage|replication|services/.test(asked.path) ? HANGS : undefined)
-    const { clock, poller } = polling(pveNode('pve1', slow))
+    const { clock, poller } = polling(pveNodeScript('pve1', slow))
     await clock.pass(120_000)
     expect(poller.errors.storage?.code).toBe('timeout')
     expect(ageMs(poller, clock, 'ha')).toBeLessThanOrEqual(POLL_MS)
@@ -114,7 +114,7 @@ describe('a responding node', () => {
 
 describe('a node that dies', () => {
   test('a dead node gets one request at a time, at least every two polls, and its last data is kept with its age', async () => {
-    const { clock, endpoint, poller, calls } = polling(pveNode('pve1'))
+    const { clock, endpoint, poller, calls } = polling(pveNodeScript('pve1'))
     await clock.pass(60_000)
     endpoint.script = () => HANGS
     await clock.pass(60_000)
@@ -132,11 +132,11 @@ describe('a node that dies', () => {
   })
 
   test('a node that comes back is polled immediately for all due sections', async () => {
-    const { clock, endpoint, poller } = polling(pveNode('pve1'))
+    const { clock, endpoint, poller } = polling(pveNodeScript('pve1'))
     await clock.pass(60_000)
-    endpoint.script = () => ({ hangUp: true })
+    endpoint.script = () => ({ disconnect: true })
     await clock.pass(600_000)
-    endpoint.script = pveNode('pve1')
+    endpoint.script = pveNodeScript('pve1')
     await clock.pass(2 * POLL_MS)
     expect(poller.up).toBe(true)
     expect(ageMs(poller, clock, 'services')).toBeLessThanOrEqual(2 * POLL_MS)
@@ -145,7 +145,7 @@ describe('a node that dies', () => {
   })
 
   test('a node that never responded has an error for every section', async () => {
-    const { clock, poller, endpoint } = polling(() => ({ hangUp: true }))
+    const { clock, poller, endpoint } = polling(() => ({ disconnect: true }))
     await clock.pass(60_000)
     expect(Object.keys(poller.errors)).toHaveLength(SECTIONS.length)
     expect(new Set(endpoint.asked.map(({ path }) => path))).toEqual(new Set(['/cluster/status']))
@@ -155,11 +155,11 @@ describe('a node that dies', () => {
 })
 
 describe('without permission to read the cluster status', () => {
-  const forbidden: Script = ({ path }) =>
+  const forbidden: ResponseScript = ({ path }) =>
     path === '/cluster/status' ? { status: 403, reason: 'Permission check failed (/, Sys.Audit)' } : undefined
 
   test('if the cluster status is forbidden, a node with a configured name still reports the other sections', async () => {
-    const { clock, poller } = polling(pveNode('pve1', forbidden), { node: 'pve1' })
+    const { clock, poller } = polling(pveNodeScript('pve1', forbidden), { node: 'pve1' })
     await clock.pass(61_000)
     expect(poller.errors.status?.code).toBe('forbidden')
     expect(poller.reads.resources?.value.guests).toHaveLength(4)
@@ -168,7 +168,7 @@ describe('without permission to read the cluster status', () => {
   })
 
   test('if the cluster status is forbidden, a node without a configured name reports only that error', async () => {
-    const { clock, poller } = polling(pveNode('pve1', forbidden))
+    const { clock, poller } = polling(pveNodeScript('pve1', forbidden))
     await clock.pass(61_000)
     expect(poller.errors.resources).toMatchObject({ code: 'forbidden', sentence: expect.stringMatching(/Sys\.Audit/) })
     await poller.close()
@@ -176,9 +176,9 @@ describe('without permission to read the cluster status', () => {
 })
 
 test('the data of a node is discarded when a different node responds at its address', async () => {
-  const { clock, endpoint, poller } = polling(pveNode('pve1'))
+  const { clock, endpoint, poller } = polling(pveNodeScript('pve1'))
   await clock.pass(61_000)
-  endpoint.script = (asked) => (asked.path === '/cluster/status' ? pveNode('pve2')(asked) : { hangUp: true })
+  endpoint.script = (asked) => (asked.path === '/cluster/status' ? pveNodeScript('pve2')(asked) : { disconnect: true })
   await clock.pass(POLL_MS)
   expect(poller.node).toBe('pve2')
   expect(Object.keys(poller.reads)).toEqual(['status'])
@@ -186,7 +186,7 @@ test('the data of a node is discarded when a different node responds at its addr
 })
 
 test('a refresh polls the given sections immediately', async () => {
-  const { clock, poller, calls } = polling(pveNode('pve1'))
+  const { clock, poller, calls } = polling(pveNodeScript('pve1'))
   await clock.pass(61_000)
   const before = calls('/cluster/resources')
   await poller.refresh(['resources', 'ha'])
@@ -196,11 +196,11 @@ test('a refresh polls the given sections immediately', async () => {
 })
 
 test('the response to an older request does not replace that of a newer one', async () => {
-  const { clock, endpoint, poller } = polling(pveNode('pve1'))
+  const { clock, endpoint, poller } = polling(pveNodeScript('pve1'))
   await clock.pass(61_000)
-  endpoint.script = pveNode('pve1', ({ path }) => (path === '/cluster/resources' ? HANGS : undefined))
+  endpoint.script = pveNodeScript('pve1', ({ path }) => (path === '/cluster/resources' ? HANGS : undefined))
   const late = poller.refresh(['resources'])
-  endpoint.script = pveNode('pve1')
+  endpoint.script = pveNodeScript('pve1')
   await poller.refresh(['resources'])
   await clock.pass(10_000)
   await late
@@ -210,7 +210,7 @@ test('the response to an older request does not replace that of a newer one', as
 
 test('closing the poller ends all sleeps and calls', async () => {
   const { clock, endpoint, poller, changes } = polling(
-    pveNode('pve1', ({ path }) => (/ha/.test(path) ? HANGS : undefined)),
+    pveNodeScript('pve1', ({ path }) => (/ha/.test(path) ? HANGS : undefined)),
   )
   await clock.pass(1_000)
   await poller.close()

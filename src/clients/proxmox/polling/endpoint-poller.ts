@@ -1,5 +1,5 @@
-import { LANES, type Lane } from '../../../core/cluster/sections.ts'
-import { withChangeTimes } from '../../../core/cluster/since.ts'
+import { withChangeTimes } from '../../../core/cluster/change-times.ts'
+import { POLL_LANES, type PollLane } from '../../../core/cluster/sections.ts'
 import type {
   ApiFailure,
   ClusterStatus,
@@ -11,9 +11,9 @@ import type {
 } from '../../../core/cluster/types.ts'
 import type { Clock } from '../../../ports/clock.ts'
 import type { Endpoint } from '../api/endpoint.ts'
-import { initialDelayMs, intervalMs, isClusterWide, laneOf } from './schedule.ts'
+import { getSectionLane, initialDelayMs, isClusterWide, sectionIntervalMs } from './schedule.ts'
 import type { SectionOutcome, SectionReader } from './section.ts'
-import { sectionReaders } from './sections.ts'
+import { createSectionReaders } from './sections.ts'
 import { TaskLogs } from './tasks-section.ts'
 
 /** If the status request fails with one of these codes, no other section is polled until it succeeds again. */
@@ -37,7 +37,7 @@ const IDLE_SLEEP_MS = 3_600_000
 
 export type SectionReadings = { readonly [S in Section]?: TimedReading<SectionValues[S]> }
 
-export type PollerParts = {
+export type PollerDeps = {
   readonly clock: Clock
   /** Returns a random number from 0 to 1. */
   readonly random: () => number
@@ -63,26 +63,26 @@ type PollTask = { readonly reader: SectionReader; dueMs: number; begun: number; 
  */
 export class EndpointPoller {
   readonly endpoint: Endpoint
-  readonly #parts: PollerParts
+  readonly #deps: PollerDeps
   readonly #tasks: ReadonlyMap<Section, PollTask>
   readonly #sleeps: InterruptibleSleeps
   #readings: SectionReadings = {}
   #errors: Readonly<Partial<Record<Section, ReadError>>> = {}
   #isReachable = false
   #downError: ReadError | undefined
-  #failures = 0
+  #consecutiveFailures = 0
   #closed = false
   #pollLoops: Promise<unknown> = Promise.resolve()
 
-  constructor(endpoint: Endpoint, parts: PollerParts) {
+  constructor(endpoint: Endpoint, deps: PollerDeps) {
     this.endpoint = endpoint
-    this.#parts = parts
-    this.#sleeps = new InterruptibleSleeps(parts.clock)
-    const nowMs = parts.clock.now().monoMs
-    const tasks = sectionReaders(parts.random, parts.logs ?? new TaskLogs(), parts.guests ?? new Map()).map(
+    this.#deps = deps
+    this.#sleeps = new InterruptibleSleeps(deps.clock)
+    const nowMs = deps.clock.now().monoMs
+    const tasks = createSectionReaders(deps.random, deps.logs ?? new TaskLogs(), deps.guests ?? new Map()).map(
       (reader): PollTask => ({
         reader,
-        dueMs: nowMs + initialDelayMs(reader.section, parts.random()),
+        dueMs: nowMs + initialDelayMs(reader.section, deps.random()),
         begun: 0,
         applied: 0,
       }),
@@ -104,16 +104,16 @@ export class EndpointPoller {
   }
 
   get configuredNode(): string | undefined {
-    return this.#parts.configuredNode
+    return this.#deps.configuredNode
   }
 
   /** The node name that the endpoint reported, or the configured name until it has responded. */
   get node(): string | undefined {
-    return localNodeName(this.#readings.status?.value) ?? this.#parts.configuredNode
+    return localNodeName(this.#readings.status?.value) ?? this.#deps.configuredNode
   }
 
   start(): void {
-    this.#pollLoops = Promise.all(LANES.map((lane) => this.#run(lane)))
+    this.#pollLoops = Promise.all(POLL_LANES.map((lane) => this.#runPollLoop(lane)))
   }
 
   async close(): Promise<void> {
@@ -125,45 +125,44 @@ export class EndpointPoller {
 
   /** Polls these sections immediately, regardless of their schedule. */
   async refresh(sections: readonly Section[]): Promise<void> {
-    const wanted = this.#parts.wanted(this)
-    const asked = sections.filter(
-      (section) =>
-        section === 'status' || (this.#isReachable && wanted.all && (wanted.once || !isClusterWide(section))),
+    const scope = this.#deps.wanted(this)
+    const sectionsToPoll = sections.filter(
+      (section) => section === 'status' || (this.#isReachable && scope.all && (scope.once || !isClusterWide(section))),
     )
-    await Promise.all(asked.map((section) => this.#poll(this.#taskFor(section))))
-    if (asked.length > 0) this.#parts.changed()
+    await Promise.all(sectionsToPoll.map((section) => this.#poll(this.#getTask(section))))
+    if (sectionsToPoll.length > 0) this.#deps.changed()
   }
 
-  async #run(lane: Lane): Promise<void> {
-    const tasks = [...this.#tasks.values()].filter(({ reader }) => laneOf(reader.section) === lane)
+  async #runPollLoop(lane: PollLane): Promise<void> {
+    const tasks = [...this.#tasks.values()].filter(({ reader }) => getSectionLane(reader.section) === lane)
     while (!this.#closed) {
-      const waitMs = this.#waitMs(tasks)
+      const waitMs = this.#timeUntilNextPollMs(tasks)
       if (waitMs > 0) {
-        await this.#sleeps.nap(waitMs)
+        await this.#sleeps.sleep(waitMs)
         continue
       }
       // Jitter keeps the endpoints from being polled in lockstep. The factor never exceeds 1, so it can only shorten
       // the interval.
-      const part = 1 - BATCH_WINDOW_RATIO * this.#parts.random()
+      const jitterFactor = 1 - BATCH_WINDOW_RATIO * this.#deps.random()
       let changed = false
       for (const task of this.#dueTasks(tasks)) {
-        changed = (await this.#pollIfWanted(task, part)) || changed
-        if (changed && task.reader.section === 'status') this.#parts.changed()
+        changed = (await this.#pollIfInScope(task, jitterFactor)) || changed
+        if (changed && task.reader.section === 'status') this.#deps.changed()
         if (this.#closed) return
       }
-      if (changed) this.#parts.changed()
+      if (changed) this.#deps.changed()
     }
   }
 
-  #waitMs(tasks: readonly PollTask[]): number {
-    const nowMs = this.#parts.clock.now().monoMs
-    const open = tasks.filter((task) => this.#canPoll(task))
-    if (open.length === 0) return IDLE_SLEEP_MS
-    return Math.max(0, Math.min(...open.map(({ dueMs }) => dueMs)) - nowMs)
+  #timeUntilNextPollMs(tasks: readonly PollTask[]): number {
+    const nowMs = this.#deps.clock.now().monoMs
+    const pollableTasks = tasks.filter((task) => this.#canPoll(task))
+    if (pollableTasks.length === 0) return IDLE_SLEEP_MS
+    return Math.max(0, Math.min(...pollableTasks.map(({ dueMs }) => dueMs)) - nowMs)
   }
 
   #dueTasks(tasks: readonly PollTask[]): readonly PollTask[] {
-    const untilMs = this.#parts.clock.now().monoMs + BATCH_WINDOW_RATIO * this.#parts.pollMs
+    const untilMs = this.#deps.clock.now().monoMs + BATCH_WINDOW_RATIO * this.#deps.pollMs
     return tasks.filter((task) => task.dueMs <= untilMs)
   }
 
@@ -172,42 +171,42 @@ export class EndpointPoller {
   }
 
   /** Polls one section if this endpoint is responsible for it, and reports whether the cached data changed. */
-  async #pollIfWanted(task: PollTask, part: number): Promise<boolean> {
+  async #pollIfInScope(task: PollTask, jitterFactor: number): Promise<boolean> {
     const { section } = task.reader
     if (!this.#canPoll(task)) return false
-    const { pollMs, clock } = this.#parts
-    const beganMs = clock.now().monoMs
+    const { pollMs, clock } = this.#deps
+    const startedMs = clock.now().monoMs
     if (section !== 'status') {
-      const wanted = this.#parts.wanted(this)
-      if (!wanted.all || (isClusterWide(section) && !wanted.once)) {
-        task.dueMs = beganMs + pollMs
+      const scope = this.#deps.wanted(this)
+      if (!scope.all || (isClusterWide(section) && !scope.once)) {
+        task.dueMs = startedMs + pollMs
         // This endpoint no longer polls this kind of data, so the last error for that data is cleared.
         return this.#clearError(section)
       }
     }
     const failure = await this.#poll(task)
-    const again =
-      section === 'status' && this.#failures >= FAILURES_BEFORE_BACKOFF
+    const delayMs =
+      section === 'status' && this.#consecutiveFailures >= FAILURES_BEFORE_BACKOFF
         ? 2 * pollMs
-        : intervalMs(section, pollMs, failure)
-    task.dueMs = beganMs + again * part
+        : sectionIntervalMs(section, pollMs, failure)
+    task.dueMs = startedMs + delayMs * jitterFactor
     return true
   }
 
   async #poll(task: PollTask): Promise<ApiFailure | undefined> {
     const { section } = task.reader
     task.begun += 1
-    const turn = task.begun
+    const sequence = task.begun
     const outcome = await task.reader.read({
       node: this.node ?? '',
       ask: (request) => this.endpoint.call(request, { section }),
-      now: () => this.#parts.clock.now(),
+      now: () => this.#deps.clock.now(),
       resources: this.#readings.resources?.value,
     })
     const failure = outcome.ok ? undefined : outcome.code
     // The result is discarded if a newer request has already completed or the poll was cancelled.
-    if (turn < task.applied || this.#closed || failure === 'aborted') return failure
-    task.applied = turn
+    if (sequence < task.applied || this.#closed || failure === 'aborted') return failure
+    task.applied = sequence
     if (section === 'status') this.#updateReachability(outcome as SectionOutcome<ClusterStatus>)
     this.#applyOutcome(section, outcome)
     return failure ?? (outcome.ok && 'partialFailure' in outcome ? outcome.partialFailure?.code : undefined)
@@ -216,33 +215,33 @@ export class EndpointPoller {
   #applyOutcome(section: Section, outcome: SectionOutcome<unknown>): void {
     if (!outcome.ok) {
       // Errors are not recorded while the endpoint is down, because every section already shows the connection error.
-      if (this.#isReachable) this.#errors = { ...this.#errors, [section]: errorOf(outcome) }
+      if (this.#isReachable) this.#errors = { ...this.#errors, [section]: toReadError(outcome) }
       return
     }
     this.#clearError(section)
     if ('unchanged' in outcome) return
     if (outcome.partialFailure !== undefined)
-      this.#errors = { ...this.#errors, [section]: errorOf(outcome.partialFailure) }
-    const before = this.#readings[section] as TimedReading<unknown> | undefined
-    const read = withChangeTimes(section, before, { at: outcome.at, value: outcome.value })
-    this.#readings = { ...this.#readings, [section]: read }
+      this.#errors = { ...this.#errors, [section]: toReadError(outcome.partialFailure) }
+    const previous = this.#readings[section] as TimedReading<unknown> | undefined
+    const reading = withChangeTimes(section, previous, { at: outcome.at, value: outcome.value })
+    this.#readings = { ...this.#readings, [section]: reading }
   }
 
   /** Uses the result of a status request to update whether the endpoint is up and which node it is. */
   #updateReachability(outcome: SectionOutcome<ClusterStatus>): void {
     if (!outcome.ok) {
       // The other sections cannot be requested without the name of the node.
-      const down = ENDPOINT_DOWN_CODES.has(outcome.code) || this.node === undefined
-      this.#failures += 1
-      if (!down) return this.#markUp()
+      const isDown = ENDPOINT_DOWN_CODES.has(outcome.code) || this.node === undefined
+      this.#consecutiveFailures += 1
+      if (!isDown) return this.#markUp()
       this.#isReachable = false
-      const error = errorOf(outcome)
+      const error = toReadError(outcome)
       // No other section is polled while the endpoint is down, so each gets the same error.
       this.#errors = Object.fromEntries([...this.#tasks.keys()].map((section) => [section, error]))
       this.#downError = error
       return
     }
-    this.#failures = 0
+    this.#consecutiveFailures = 0
     if ('unchanged' in outcome) return
     const name = localNodeName(outcome.value)
     // A different node now responds at this address, so the data of the previous one is discarded.
@@ -254,8 +253,8 @@ export class EndpointPoller {
   #markUp(): void {
     if (this.#isReachable) return
     this.#isReachable = true
-    const kept = Object.entries(this.#errors).filter(([, error]) => error !== this.#downError)
-    this.#errors = Object.fromEntries(kept)
+    const remainingErrors = Object.entries(this.#errors).filter(([, error]) => error !== this.#downError)
+    this.#errors = Object.fromEntries(remainingErrors)
     this.#sleeps.wakeAll()
   }
 
@@ -266,7 +265,7 @@ export class EndpointPoller {
     return true
   }
 
-  #taskFor(section: Section): PollTask {
+  #getTask(section: Section): PollTask {
     return this.#tasks.get(section) as PollTask
   }
 }
@@ -275,7 +274,7 @@ export function localNodeName(status: ClusterStatus | undefined): string | undef
   return status?.members.find(({ local }) => local)?.name
 }
 
-function errorOf({ at, code, sentence }: ReadError): ReadError {
+function toReadError({ at, code, sentence }: ReadError): ReadError {
   return { at, code, sentence }
 }
 
@@ -288,14 +287,14 @@ class InterruptibleSleeps {
     this.#clock = clock
   }
 
-  async nap(ms: number): Promise<void> {
-    const woken = new AbortController()
-    this.#activeSleeps.add(woken)
-    await this.#clock.sleep(ms, woken.signal)
-    this.#activeSleeps.delete(woken)
+  async sleep(ms: number): Promise<void> {
+    const controller = new AbortController()
+    this.#activeSleeps.add(controller)
+    await this.#clock.sleep(ms, controller.signal)
+    this.#activeSleeps.delete(controller)
   }
 
   wakeAll(): void {
-    for (const each of this.#activeSleeps) each.abort()
+    for (const controller of this.#activeSleeps) controller.abort()
   }
 }

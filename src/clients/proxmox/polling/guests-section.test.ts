@@ -3,8 +3,8 @@ import type { GuestRow, Resources } from '../../../core/cluster/types.ts'
 import { ManualClock } from '../../../engine/testing/manual-clock.ts'
 import { readResources } from '../reading/resources.ts'
 import { fakeEndpoint } from '../testing/fake-endpoint.ts'
-import type { Script } from '../testing/pve-server.ts'
-import { violations } from '../testing/schema.ts'
+import type { ResponseScript } from '../testing/pve-server.ts'
+import { findSchemaViolations } from '../testing/schema.ts'
 import { GuestsSection } from './guests-section.ts'
 
 function guests(count: number, change: (row: Record<string, unknown>) => object = () => ({})): readonly GuestRow[] {
@@ -16,7 +16,8 @@ function guests(count: number, change: (row: Record<string, unknown>) => object 
 }
 
 function section(
-  script: Script = ({ path }) => (path.endsWith('/config') ? { data: { onboot: 1, agent: '1' } } : { data: [] }),
+  script: ResponseScript = ({ path }) =>
+    path.endsWith('/config') ? { data: { onboot: 1, agent: '1' } } : { data: [] },
 ) {
   const clock = new ManualClock()
   const endpoint = fakeEndpoint('x', clock, script)
@@ -73,7 +74,7 @@ test('no guest is read or reported before the resources are known', async () => 
 })
 
 describe('addresses', () => {
-  const script: Script = ({ path }) => {
+  const script: ResponseScript = ({ path }) => {
     if (path.endsWith('/config')) return { data: { agent: '1', ipconfig0: 'ip=10.0.0.5/24' } }
     if (path.endsWith('/interfaces')) return { data: [{ name: 'eth0', inet: '10.0.0.6/24' }] }
     return { data: { result: [{ 'ip-addresses': [{ 'ip-address': '10.0.0.5' }, { 'ip-address': '10.0.0.7' }] }] } }
@@ -83,7 +84,7 @@ describe('addresses', () => {
     const { value, asked } = await section(script).read(guests(5))
     expect(value?.['qemu/100']?.addresses).toEqual(['10.0.0.5', '10.0.0.7'])
     expect(value?.['lxc/104']?.addresses).toEqual(['10.0.0.5', '10.0.0.6'])
-    expect(asked.flatMap(({ method, path, params }) => violations(method, path, params))).toEqual([])
+    expect(asked.flatMap(({ method, path, params }) => findSchemaViolations(method, path, params))).toEqual([])
   })
 
   test('addresses are not requested from a stopped guest', async () => {
@@ -92,7 +93,8 @@ describe('addresses', () => {
   })
 
   test('a forbidden agent request is not an error and is not repeated for an hour', async () => {
-    const forbidden: Script = (asked) => (/agent/.test(asked.path) ? { status: 403, reason: 'no' } : script(asked))
+    const forbidden: ResponseScript = (asked) =>
+      /agent/.test(asked.path) ? { status: 403, reason: 'no' } : script(asked)
     const { clock, read } = section(forbidden)
     const first = await read(guests(3))
     expect(first.outcome).toMatchObject({ ok: true })

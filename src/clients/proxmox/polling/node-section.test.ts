@@ -1,9 +1,9 @@
 import { expect, test } from 'vitest'
 import { ManualClock } from '../../../engine/testing/manual-clock.ts'
 import { fakeEndpoint } from '../testing/fake-endpoint.ts'
-import { pveNode } from '../testing/pve-node.ts'
+import { pveNodeScript } from '../testing/pve-node.ts'
 import type { ScriptedResponse } from '../testing/pve-server.ts'
-import { recorded } from '../testing/recorded.ts'
+import { recordedData } from '../testing/recorded.ts'
 import { NodeSection } from './node-section.ts'
 
 const JOURNAL = '/nodes/pve1/journal'
@@ -14,10 +14,10 @@ function node() {
   const endpoint = fakeEndpoint(
     'x',
     clock,
-    pveNode('pve1', ({ path }) => {
+    pveNodeScript('pve1', ({ path }) => {
       if (path === JOURNAL) return reported.journal
       if (path !== '/nodes/pve1/status') return undefined
-      return { data: { ...(recorded('healthy/nodes_pve1_status') as object), uptime: reported.uptimeS } }
+      return { data: { ...(recordedData('healthy/nodes_pve1_status') as object), uptime: reported.uptimeS } }
     }),
   )
   const section = new NodeSection()

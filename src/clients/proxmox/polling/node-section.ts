@@ -1,10 +1,10 @@
 import type { NodeStatus } from '../../../core/cluster/types.ts'
-import { optional } from '../../../core/loose.ts'
+import { optional } from '../../../core/lenient-parse.ts'
 import { elapsedMs } from '../../../core/time.ts'
 import type { ApiResponse } from '../api/endpoint.ts'
 import { readJournal } from '../reading/journal.ts'
-import { readNode } from '../reading/node.ts'
-import { type PollContext, type SectionOutcome, type SectionReader, unexpectedFormat } from './section.ts'
+import { readNodeStatus } from '../reading/node.ts'
+import { type PollContext, type SectionOutcome, type SectionReader, unexpectedFormatFailure } from './section.ts'
 
 const NODE_STATUS_PATH = '/nodes/{node}/status'
 /** The computed boot time may drift by this much, because uptime is in whole seconds and calls take time. */
@@ -25,37 +25,37 @@ export class NodeSection implements SectionReader<'node'> {
   readonly section = 'node'
   #lastKnownBoot: LastKnownBoot | undefined
 
-  async read(asking: PollContext): Promise<SectionOutcome<NodeStatus>> {
-    const answer = await asking.ask({ method: 'GET', path: NODE_STATUS_PATH, params: { node: asking.node } })
-    if (!answer.ok) return answer
-    const status = readNode(answer.value.data)
-    if (status === undefined) return unexpectedFormat(answer.value.at, NODE_STATUS_PATH)
-    const bootId = await this.#bootId(asking, status.uptimeS, answer.value)
-    const { clockS, clockOursS, at } = answer.value
+  async read(context: PollContext): Promise<SectionOutcome<NodeStatus>> {
+    const response = await context.ask({ method: 'GET', path: NODE_STATUS_PATH, params: { node: context.node } })
+    if (!response.ok) return response
+    const status = readNodeStatus(response.value.data)
+    if (status === undefined) return unexpectedFormatFailure(response.value.at, NODE_STATUS_PATH)
+    const bootId = await this.#resolveBootId(context, status.uptimeS, response.value)
+    const { clockS, clockOursS, at } = response.value
     const clocks = clockS === undefined ? {} : { clockS, clockOursS }
     return { ok: true, at, value: { ...status, ...clocks, ...optional('bootId', bootId) } }
   }
 
-  async #bootId(asking: PollContext, uptimeS: number, answer: ApiResponse): Promise<string | undefined> {
-    const known = this.#lastKnownBoot
-    if (known !== undefined && sameBoot(known, uptimeS, answer)) {
-      const settled = known.bootId !== undefined || elapsedMs(known.asked.at, answer.at) < BOOT_ID_RETRY_MS
-      if (settled) {
-        this.#lastKnownBoot = { ...known, uptimeS, answer }
-        return known.bootId
+  async #resolveBootId(context: PollContext, uptimeS: number, response: ApiResponse): Promise<string | undefined> {
+    const lastBoot = this.#lastKnownBoot
+    if (lastBoot !== undefined && isSameBoot(lastBoot, uptimeS, response)) {
+      const isCacheValid = lastBoot.bootId !== undefined || elapsedMs(lastBoot.asked.at, response.at) < BOOT_ID_RETRY_MS
+      if (isCacheValid) {
+        this.#lastKnownBoot = { ...lastBoot, uptimeS, answer: response }
+        return lastBoot.bootId
       }
     }
     // One journal entry is enough to obtain a cursor, which contains the boot ID. pvedaemon would treat a limit of 0 as
     // unlimited and send the whole journal.
-    const params = { node: asking.node, lastentries: 1 }
-    const journal = await asking.ask({ method: 'GET', path: '/nodes/{node}/journal', params })
-    const part = journal.ok ? readJournal(JSON.stringify({ data: journal.value.data }), 0) : undefined
-    this.#lastKnownBoot = { uptimeS, answer, asked: answer, ...optional('bootId', part?.bootId) }
-    return part?.bootId
+    const params = { node: context.node, lastentries: 1 }
+    const journal = await context.ask({ method: 'GET', path: '/nodes/{node}/journal', params })
+    const excerpt = journal.ok ? readJournal(JSON.stringify({ data: journal.value.data }), 0) : undefined
+    this.#lastKnownBoot = { uptimeS, answer: response, asked: response, ...optional('bootId', excerpt?.bootId) }
+    return excerpt?.bootId
   }
 }
 
-function sameBoot(known: LastKnownBoot, uptimeS: number, answer: ApiResponse): boolean {
-  const passedS = elapsedMs(known.answer.at, answer.at) / 1000
-  return Math.abs(uptimeS - known.uptimeS - passedS) <= BOOT_TIME_TOLERANCE_S && uptimeS >= known.uptimeS
+function isSameBoot(lastBoot: LastKnownBoot, uptimeS: number, response: ApiResponse): boolean {
+  const elapsedS = elapsedMs(lastBoot.answer.at, response.at) / 1000
+  return Math.abs(uptimeS - lastBoot.uptimeS - elapsedS) <= BOOT_TIME_TOLERANCE_S && uptimeS >= lastBoot.uptimeS
 }

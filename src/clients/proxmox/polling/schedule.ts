@@ -1,4 +1,4 @@
-import { type Lane, SECTION_TABLE } from '../../../core/cluster/sections.ts'
+import { type PollLane, SECTION_TABLE } from '../../../core/cluster/sections.ts'
 import type { ApiFailure, Section } from '../../../core/cluster/types.ts'
 
 /**
@@ -12,7 +12,7 @@ const SLOW_RETRY_CODES: ReadonlySet<ApiFailure> = new Set(['forbidden', 'not-sup
 const RETRY_POLLS = 4
 const STAGGER_MS = 60_000
 
-export function laneOf(section: Section): Lane {
+export function getSectionLane(section: Section): PollLane {
   return SECTION_TABLE[section].lane
 }
 
@@ -26,11 +26,11 @@ export function initialDelayMs(section: Section, random: number): number {
 }
 
 /** Returns the milliseconds until the next poll of a section. */
-export function intervalMs(section: Section, pollMs: number, failure?: ApiFailure): number {
+export function sectionIntervalMs(section: Section, pollMs: number, failure?: ApiFailure): number {
   const { every } = SECTION_TABLE[section]
-  const usualMs = 'polls' in every ? every.polls * pollMs : Math.max(every.minutes * 60_000, pollMs)
-  if (failure === undefined) return usualMs
+  const normalMs = 'polls' in every ? every.polls * pollMs : Math.max(every.minutes * 60_000, pollMs)
+  if (failure === undefined) return normalMs
   // The cluster status is still polled at the normal interval, because that is how restored access is detected.
-  if (SLOW_RETRY_CODES.has(failure)) return section === 'status' ? usualMs : Math.max(usualMs, SLOW_RETRY_MS)
-  return Math.min(usualMs, RETRY_POLLS * pollMs)
+  if (SLOW_RETRY_CODES.has(failure)) return section === 'status' ? normalMs : Math.max(normalMs, SLOW_RETRY_MS)
+  return Math.min(normalMs, RETRY_POLLS * pollMs)
 }

@@ -1,5 +1,5 @@
 import type { Resources, Section, SectionValues } from '../../../core/cluster/types.ts'
-import type { At } from '../../../core/time.ts'
+import type { Instant } from '../../../core/time.ts'
 import type { ApiResponse, CallFailure, CallOutcome } from '../api/endpoint.ts'
 import type { ApiRequest } from '../api/request.ts'
 
@@ -8,7 +8,7 @@ export type PollContext = {
   /** The name of the polled node, which is empty until its first response. */
   readonly node: string
   readonly ask: (request: ApiRequest) => Promise<CallOutcome<ApiResponse>>
-  readonly now: () => At
+  readonly now: () => Instant
   /** The resources that the same node last reported. */
   readonly resources?: Resources
 }
@@ -17,8 +17,8 @@ export type PollContext = {
  * The result of polling a section. `unchanged` means that no request was needed and the previous value still applies.
  */
 export type SectionOutcome<T> =
-  | { readonly ok: true; readonly at: At; readonly value: T; readonly partialFailure?: CallFailure }
-  | { readonly ok: true; readonly at: At; readonly unchanged: true }
+  | { readonly ok: true; readonly at: Instant; readonly value: T; readonly partialFailure?: CallFailure }
+  | { readonly ok: true; readonly at: Instant; readonly unchanged: true }
   | CallFailure
 
 /**
@@ -27,11 +27,11 @@ export type SectionOutcome<T> =
  */
 export interface SectionReader<S extends Section = Section> {
   readonly section: S
-  read(asking: PollContext): Promise<SectionOutcome<SectionValues[S]>>
+  read(context: PollContext): Promise<SectionOutcome<SectionValues[S]>>
 }
 
 /** Creates a reader that makes a single GET request and parses the response with `read`. */
-export function singleCallReader<S extends Section>(
+export function createSingleCallReader<S extends Section>(
   section: S,
   path: string,
   read: (data: unknown) => SectionValues[S] | undefined,
@@ -39,17 +39,17 @@ export function singleCallReader<S extends Section>(
   return {
     section,
     read: async ({ node, ask }) => {
-      const answer = await ask({ method: 'GET', path, params: path.includes('{node}') ? { node } : {} })
-      return answer.ok ? toSectionOutcome(answer.value, path, read(answer.value.data)) : answer
+      const response = await ask({ method: 'GET', path, params: path.includes('{node}') ? { node } : {} })
+      return response.ok ? toSectionOutcome(response.value, path, read(response.value.data)) : response
     },
   }
 }
 
-export function toSectionOutcome<T>(answer: ApiResponse, path: string, value: T | undefined): SectionOutcome<T> {
-  return value === undefined ? unexpectedFormat(answer.at, path) : { ok: true, at: answer.at, value }
+export function toSectionOutcome<T>(response: ApiResponse, path: string, value: T | undefined): SectionOutcome<T> {
+  return value === undefined ? unexpectedFormatFailure(response.at, path) : { ok: true, at: response.at, value }
 }
 
-export function unexpectedFormat(at: At, path: string): CallFailure {
+export function unexpectedFormatFailure(at: Instant, path: string): CallFailure {
   const sentence = `The response to GET ${path} is not in the format used by Proxmox VE 7.4 to 9.2.`
   return { ok: false, code: 'malformed-answer', sentence, at, mayHaveArrived: true }
 }

@@ -1,4 +1,4 @@
-import { readCeph } from '../../../core/cluster/ceph-status.ts'
+import { parseCephStatus } from '../../../core/cluster/ceph-status.ts'
 import type { GuestRow, Resources } from '../../../core/cluster/types.ts'
 import { readBackups, readServerStorages } from '../reading/backups.ts'
 import { readCertificates } from '../reading/certificates.ts'
@@ -14,41 +14,41 @@ import { readVersion } from '../reading/version.ts'
 import { readVotes } from '../reading/votes.ts'
 import { GuestsSection } from './guests-section.ts'
 import { NodeSection } from './node-section.ts'
-import { type SectionReader, singleCallReader, toSectionOutcome, unexpectedFormat } from './section.ts'
+import { createSingleCallReader, type SectionReader, toSectionOutcome, unexpectedFormatFailure } from './section.ts'
 import { type TaskLogs, TasksSection } from './tasks-section.ts'
 
 /** Creates the readers of all sections for one endpoint. All endpoints of a cluster share `logs` and `guests`. */
-export function sectionReaders(
+export function createSectionReaders(
   random: () => number,
   logs: TaskLogs,
   guests: Map<string, GuestRow>,
 ): readonly SectionReader[] {
   return [
-    singleCallReader('status', '/cluster/status', readClusterStatus),
-    singleCallReader('resources', '/cluster/resources', (data) => readAndKeepGuests(data, guests)),
+    createSingleCallReader('status', '/cluster/status', readClusterStatus),
+    createSingleCallReader('resources', '/cluster/resources', (data) => parseResourcesAndCacheGuests(data, guests)),
     haSection,
     new TasksSection(logs),
     new NodeSection(),
-    singleCallReader('storage', '/nodes/{node}/storage', readStorage),
-    singleCallReader('qdevice', '/cluster/config/qdevice', readQDevice),
-    singleCallReader('votes', '/cluster/config/nodes', readVotes),
-    singleCallReader('replication', '/nodes/{node}/replication', readReplication),
-    singleCallReader('version', '/version', readVersion),
+    createSingleCallReader('storage', '/nodes/{node}/storage', readStorage),
+    createSingleCallReader('qdevice', '/cluster/config/qdevice', readQDevice),
+    createSingleCallReader('votes', '/cluster/config/nodes', readVotes),
+    createSingleCallReader('replication', '/nodes/{node}/replication', readReplication),
+    createSingleCallReader('version', '/version', readVersion),
     new GuestsSection(random),
-    singleCallReader('ceph', '/cluster/ceph/status', readCeph),
+    createSingleCallReader('ceph', '/cluster/ceph/status', parseCephStatus),
     backupsSection,
-    singleCallReader('services', '/nodes/{node}/services', readServices),
-    singleCallReader('certificates', '/nodes/{node}/certificates/info', readCertificates),
+    createSingleCallReader('services', '/nodes/{node}/services', readServices),
+    createSingleCallReader('certificates', '/nodes/{node}/certificates/info', readCertificates),
     updatesSection,
   ]
 }
 
 /** Parses the resources, and keeps their guests in `known` for the next time. */
-function readAndKeepGuests(data: unknown, known: Map<string, GuestRow>): Resources | undefined {
-  const resources = readResources(data, known)
+function parseResourcesAndCacheGuests(data: unknown, guestCache: Map<string, GuestRow>): Resources | undefined {
+  const resources = readResources(data, guestCache)
   if (resources === undefined) return undefined
-  known.clear()
-  for (const guest of resources.guests) known.set(guest.id, guest)
+  guestCache.clear()
+  for (const guest of resources.guests) guestCache.set(guest.id, guest)
   return resources
 }
 
@@ -76,15 +76,15 @@ const backupsSection: SectionReader<'backups'> = {
   read: async ({ ask, resources }) => {
     const jobs = await ask({ method: 'GET', path: '/cluster/backup' })
     if (!jobs.ok) return jobs
-    const uncovered = await ask({ method: 'GET', path: NOT_BACKED_UP_PATH })
-    if (!uncovered.ok) return uncovered
-    const backups = readBackups(jobs.value.data, uncovered.value.data)
+    const notBackedUp = await ask({ method: 'GET', path: NOT_BACKED_UP_PATH })
+    if (!notBackedUp.ok) return notBackedUp
+    const backups = readBackups(jobs.value.data, notBackedUp.value.data)
     if (backups === undefined || resources?.storages.every(({ pluginType }) => pluginType !== 'pbs') === true) {
-      return toSectionOutcome(uncovered.value, NOT_BACKED_UP_PATH, backups && { ...backups, serverStorages: [] })
+      return toSectionOutcome(notBackedUp.value, NOT_BACKED_UP_PATH, backups && { ...backups, serverStorages: [] })
     }
-    const listed = resources && (await ask({ method: 'GET', path: '/storage', params: { type: 'pbs' } }))
-    const serverStorages = listed?.ok === true ? readServerStorages(listed.value.data) : undefined
-    return { ok: true, at: uncovered.value.at, value: { ...backups, serverStorages } }
+    const storageList = resources && (await ask({ method: 'GET', path: '/storage', params: { type: 'pbs' } }))
+    const serverStorages = storageList?.ok === true ? readServerStorages(storageList.value.data) : undefined
+    return { ok: true, at: notBackedUp.value.at, value: { ...backups, serverStorages } }
   },
 }
 
@@ -101,12 +101,12 @@ const updatesSection: SectionReader<'updates'> = {
     const versions = await ask({ method: 'GET', path: APT_VERSIONS_PATH, params: { node } })
     if (!versions.ok) return versions
     const kernels = readKernels(versions.value.data)
-    if (kernels === undefined) return unexpectedFormat(versions.value.at, APT_VERSIONS_PATH)
-    const list = await ask({ method: 'GET', path: APT_UPDATES_PATH, params: { node } })
-    const pending = list.ok ? readPendingUpdates(list.value.data) : undefined
-    if (list.ok && pending === undefined) return unexpectedFormat(list.value.at, APT_UPDATES_PATH)
+    if (kernels === undefined) return unexpectedFormatFailure(versions.value.at, APT_VERSIONS_PATH)
+    const updateList = await ask({ method: 'GET', path: APT_UPDATES_PATH, params: { node } })
+    const pending = updateList.ok ? readPendingUpdates(updateList.value.data) : undefined
+    if (updateList.ok && pending === undefined) return unexpectedFormatFailure(updateList.value.at, APT_UPDATES_PATH)
     if (pending !== undefined) return { ok: true, at: versions.value.at, value: { ...kernels, pending } }
     const value = { ...kernels, pending: [], pendingUnknown: true }
-    return { ok: true, at: versions.value.at, value, ...(list.ok ? {} : { partialFailure: list }) }
+    return { ok: true, at: versions.value.at, value, ...(updateList.ok ? {} : { partialFailure: updateList }) }
   },
 }

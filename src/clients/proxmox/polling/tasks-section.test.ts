@@ -3,7 +3,7 @@ import type { Task } from '../../../core/cluster/types.ts'
 import { ManualClock } from '../../../engine/testing/manual-clock.ts'
 import { fakeEndpoint } from '../testing/fake-endpoint.ts'
 import type { ScriptedResponse } from '../testing/pve-server.ts'
-import { violations } from '../testing/schema.ts'
+import { findSchemaViolations } from '../testing/schema.ts'
 import { TaskLogs, TasksSection } from './tasks-section.ts'
 
 type Row = {
@@ -28,7 +28,7 @@ function cluster(log: (upid: string, start: number) => readonly string[] | Scrip
     return Array.isArray(answer) ? { data: answer.map((t, n) => ({ n: n + 1, t })) } : (answer as ScriptedResponse)
   })
   const sections = [new TasksSection(logs), new TasksSection(logs)]
-  const look = async (which = 0): Promise<readonly Task[]> => {
+  const inspect = async (which = 0): Promise<readonly Task[]> => {
     const ask = (request: Parameters<typeof endpoint.call>[0]) => endpoint.call(request, { section: 'tasks' })
     const outcome = await sections[which]?.read({ node: 'pve1', ask, now: () => clock.now() })
     return outcome?.ok === true && 'value' in outcome ? outcome.value : []
@@ -38,11 +38,11 @@ function cluster(log: (upid: string, start: number) => readonly string[] | Scrip
     const row = { upid: `UPID:pve1:${number}:vzdump::root@pam:`, node: 'pve1', type: 'vzdump', id: '' }
     return { ...row, starttime: nowS - 100 + number, endtime: nowS, status: 'OK', ...more }
   }
-  return { clock, state, look, asked, dump, endpoint }
+  return { clock, state, inspect, asked, dump, endpoint }
 }
 
 test('a task log is read once across all endpoints, and only for a finished backup', async () => {
-  const { state, look, asked, dump, endpoint } = cluster()
+  const { state, inspect, asked, dump, endpoint } = cluster()
   state.rows = [
     dump(1),
     dump(2, { id: '100' }),
@@ -50,62 +50,62 @@ test('a task log is read once across all endpoints, and only for a finished back
     dump(4, { type: 'qmstart', id: '100' }),
     dump(5, { endtime: undefined, status: undefined }),
   ]
-  const [job, single, failed, start, running] = await look()
+  const [job, single, failed, start, running] = await inspect()
   expect(job?.log).toMatchObject({ guests: { 100: { ok: true } } })
   expect([start?.log, running?.log]).toEqual([undefined, 'unread'])
   for (const own of [single, failed]) expect(own?.log).toBeTypeOf('object')
-  for (let i = 0; i < 10; i += 1) expect((await look(i % 2))[0]?.log).toEqual(job?.log)
+  for (let i = 0; i < 10; i += 1) expect((await inspect(i % 2))[0]?.log).toEqual(job?.log)
   expect(asked()).toHaveLength(3)
-  expect(endpoint.asked.flatMap(({ method, path, params }) => violations(method, path, params))).toEqual([])
+  expect(endpoint.asked.flatMap(({ method, path, params }) => findSchemaViolations(method, path, params))).toEqual([])
 })
 
 test('many task logs are read a few at a time, newest first, and the rest are marked as unread', async () => {
-  const { state, look, asked, dump } = cluster()
+  const { state, inspect, asked, dump } = cluster()
   state.rows = Array.from({ length: 12 }, (_, i) => dump(12 - i))
   const unread = (tasks: readonly Task[]) => tasks.filter(({ log }) => log === 'unread').length
-  expect(unread(await look())).toBe(7)
+  expect(unread(await inspect())).toBe(7)
   expect(asked()[0]?.path).toContain('pve1%3A12%3A')
-  expect(unread(await look())).toBe(2)
-  expect(unread(await look())).toBe(0)
+  expect(unread(await inspect())).toBe(2)
+  expect(unread(await inspect())).toBe(0)
 })
 
 test('a long task log is read in pages over several polls', async () => {
   const long = Array.from({ length: 13_000 }, (_, i) => `INFO: ${i} %`)
   const all = [...FINISHED.slice(0, 2), ...long, 'ERROR: Backup of VM 101 failed - full', 'TASK ERROR: job errors']
-  const { state, look, dump } = cluster((_, start) => all.slice(start, start + 2_000))
+  const { state, inspect, dump } = cluster((_, start) => all.slice(start, start + 2_000))
   state.rows = [dump(1, { status: 'job errors' })]
-  expect((await look())[0]?.log).toBe('unread')
-  expect((await look())[0]?.log).toMatchObject({ whole: true, guests: { 100: { ok: true }, 101: { why: 'full' } } })
+  expect((await inspect())[0]?.log).toBe('unread')
+  expect((await inspect())[0]?.log).toMatchObject({ whole: true, guests: { 100: { ok: true }, 101: { why: 'full' } } })
 })
 
 test('an endless log is read for 100,000 lines, and counts as incomplete', async () => {
-  const { state, look, asked, dump } = cluster(() => Array(2_000).fill('INFO: 1 %'))
+  const { state, inspect, asked, dump } = cluster(() => Array(2_000).fill('INFO: 1 %'))
   state.rows = [dump(1, { status: 'job errors' })]
-  for (let count = 0; count < 12; count += 1) await look()
-  expect((await look())[0]?.log).toMatchObject({ whole: false })
+  for (let count = 0; count < 12; count += 1) await inspect()
+  expect((await inspect())[0]?.log).toMatchObject({ whole: false })
   expect(asked()).toHaveLength(100_000 / 2_000)
 })
 
 test('an unreadable task log is abandoned, and the log of an unreachable node is retried rarely', async () => {
   const refused = cluster(() => ({ status: 403, reason: 'Permission check failed' }))
   refused.state.rows = [refused.dump(1)]
-  expect((await refused.look())[0]?.log).toEqual({ whole: false, guests: {} })
-  const away = cluster(() => ({ hangUp: true }))
+  expect((await refused.inspect())[0]?.log).toEqual({ whole: false, guests: {} })
+  const away = cluster(() => ({ disconnect: true }))
   away.state.rows = [away.dump(1), away.dump(2)]
   for (let i = 0; i < 19; i += 1) {
-    expect((await away.look())[0]?.log).toBe('unread')
+    expect((await away.inspect())[0]?.log).toBe('unread')
     await away.clock.pass(15_000)
   }
   expect(away.asked()).toHaveLength(1)
 })
 
 test('tasks that leave the list are remembered, and the result of a running one is read from its log', async () => {
-  const { state, look, dump } = cluster()
+  const { state, inspect, dump } = cluster()
   const running = dump(2, { endtime: undefined, status: undefined })
   state.rows = [running, dump(1)]
-  await look()
+  await inspect()
   state.rows = [dump(9, { type: 'qmstart', id: '100' })]
-  const tasks = await look()
+  const tasks = await inspect()
   expect(tasks.map(({ upid, past, status }) => [upid.split(':')[2], past, status])).toEqual([
     ['9', undefined, 'OK'],
     ['2', true, 'OK'],
@@ -114,12 +114,12 @@ test('tasks that leave the list are remembered, and the result of a running one 
 })
 
 test('a task that another node does not list yet is not treated as ended', async () => {
-  const { state, look, dump } = cluster(() => FINISHED.slice(0, 1))
+  const { state, inspect, dump } = cluster(() => FINISHED.slice(0, 1))
   const running = dump(1, { endtime: undefined, status: undefined })
   state.rows = [running]
-  await look()
+  await inspect()
   state.rows = []
-  expect(await look(1)).toEqual([])
+  expect(await inspect(1)).toEqual([])
   state.rows = [running]
-  expect((await look())[0]?.endS).toBeUndefined()
+  expect((await inspect())[0]?.endS).toBeUndefined()
 })

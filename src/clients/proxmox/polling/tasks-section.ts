@@ -1,7 +1,7 @@
-import { isRelevantLogLine, readLogLines, readTaskLog, readTasks } from '../../../core/cluster/task-log.ts'
+import { isRelevantLogLine, parseTaskList, parseTaskLog, parseTaskLogLines } from '../../../core/cluster/task-log.ts'
 import type { Task, TaskLog } from '../../../core/cluster/types.ts'
-import { type At, elapsedMs } from '../../../core/time.ts'
-import { type PollContext, type SectionOutcome, type SectionReader, unexpectedFormat } from './section.ts'
+import { elapsedMs, type Instant } from '../../../core/time.ts'
+import { type PollContext, type SectionOutcome, type SectionReader, unexpectedFormatFailure } from './section.ts'
 
 const TASK_LIST_PATH = '/cluster/tasks'
 const TASK_LOG_PATH = '/nodes/{node}/tasks/{upid}/log'
@@ -36,97 +36,100 @@ type TrackedTask = {
  */
 export class TaskLogs {
   readonly #trackedTasks = new Map<string, TrackedTask>()
-  readonly #unreachableSince = new Map<string, At>()
+  readonly #unreachableSince = new Map<string, Instant>()
   #isReadingLogs = false
 
   /** Returns the listed tasks with their parsed logs, plus the remembered tasks that are no longer listed. */
-  async addLogsAndPastTasks(listed: readonly Task[], asking: PollContext): Promise<readonly Task[]> {
-    const upids = new Set(listed.map(({ upid }) => upid))
-    for (const task of listed) if (isTracked(task)) this.#track(task)
+  async addLogsAndPastTasks(listedTasks: readonly Task[], context: PollContext): Promise<readonly Task[]> {
+    const upids = new Set(listedTasks.map(({ upid }) => upid))
+    for (const task of listedTasks) if (isTracked(task)) this.#track(task)
     // Only one endpoint reads the logs at a time.
     if (!this.#isReadingLogs) {
       this.#isReadingLogs = true
-      await this.#read(asking, upids)
+      await this.#readPendingLogs(context, upids)
       this.#isReadingLogs = false
     }
-    this.#pruneOldTasks(asking.now(), upids)
-    const past = [...this.#trackedTasks.values()].filter(({ task }) => !upids.has(task.upid) && task.endS !== undefined)
+    this.#pruneOldTasks(context.now(), upids)
+    const pastTasks = [...this.#trackedTasks.values()].filter(
+      ({ task }) => !upids.has(task.upid) && task.endS !== undefined,
+    )
     return [
-      ...listed.map((task) => this.#withLog(task)),
-      ...past.map(({ task }) => ({ ...this.#withLog(task), past: true }) as const),
+      ...listedTasks.map((task) => this.#withLog(task)),
+      ...pastTasks.map(({ task }) => ({ ...this.#withLog(task), past: true }) as const),
     ]
   }
 
   #track(task: Task): void {
-    const known = this.#trackedTasks.get(task.upid)
-    if (known === undefined) this.#trackedTasks.set(task.upid, { task, lines: [], read: 0, tries: 0 })
-    else if (known.task.endS === undefined) known.task = task
+    const tracked = this.#trackedTasks.get(task.upid)
+    if (tracked === undefined) this.#trackedTasks.set(task.upid, { task, lines: [], read: 0, tries: 0 })
+    else if (tracked.task.endS === undefined) tracked.task = task
   }
 
   #withLog(task: Task): Task {
-    const known = this.#trackedTasks.get(task.upid)
-    return known === undefined ? task : { ...task, log: known.log ?? 'unread' }
+    const tracked = this.#trackedTasks.get(task.upid)
+    return tracked === undefined ? task : { ...task, log: tracked.log ?? 'unread' }
   }
 
-  async #read(asking: PollContext, listed: ReadonlySet<string>): Promise<void> {
-    let parts = MAX_PAGES_PER_POLL
-    for (const known of [...this.#trackedTasks.values()].sort((a, b) => b.task.startS - a.task.startS)) {
-      const { task } = known
-      const paused = this.#unreachableSince.get(task.node)
+  async #readPendingLogs(context: PollContext, listedTasks: ReadonlySet<string>): Promise<void> {
+    let remainingPages = MAX_PAGES_PER_POLL
+    for (const tracked of [...this.#trackedTasks.values()].sort((a, b) => b.task.startS - a.task.startS)) {
+      const { task } = tracked
+      const unreachableSince = this.#unreachableSince.get(task.node)
       // A running task that is no longer listed may have ended, in which case its log contains the result.
-      const hasEnded = task.endS !== undefined || (!listed.has(task.upid) && known.tries < MAX_ATTEMPTS)
-      if (!hasEnded || known.log !== undefined) continue
-      if (paused !== undefined && elapsedMs(paused, asking.now()) < UNREACHABLE_BACKOFF_MS) continue
-      while (known.log === undefined && parts > 0) {
-        parts -= 1
-        if (!(await this.#readLogPage(known, asking))) break
+      const hasEnded = task.endS !== undefined || (!listedTasks.has(task.upid) && tracked.tries < MAX_ATTEMPTS)
+      if (!hasEnded || tracked.log !== undefined) continue
+      if (unreachableSince !== undefined && elapsedMs(unreachableSince, context.now()) < UNREACHABLE_BACKOFF_MS)
+        continue
+      while (tracked.log === undefined && remainingPages > 0) {
+        remainingPages -= 1
+        if (!(await this.#readLogPage(tracked, context))) break
       }
-      if (parts === 0) return
+      if (remainingPages === 0) return
     }
   }
 
   /** Reads one page of a log, and reports whether the next page should be read now. */
-  async #readLogPage(known: TrackedTask, asking: PollContext): Promise<boolean> {
-    const { node, upid } = known.task
-    const params = { node, upid, start: known.read, limit: PAGE_LINES }
-    const answer = await asking.ask({ method: 'GET', path: TASK_LOG_PATH, params })
-    const lines = answer.ok ? readLogLines(answer.value.data) : undefined
+  async #readLogPage(tracked: TrackedTask, context: PollContext): Promise<boolean> {
+    const { node, upid } = tracked.task
+    const params = { node, upid, start: tracked.read, limit: PAGE_LINES }
+    const response = await context.ask({ method: 'GET', path: TASK_LOG_PATH, params })
+    const lines = response.ok ? parseTaskLogLines(response.value.data) : undefined
     if (lines === undefined) {
-      known.tries += 1
-      if (!answer.ok && UNREACHABLE_CODES.has(answer.code)) this.#unreachableSince.set(node, asking.now())
-      if (known.tries >= MAX_ATTEMPTS || (!answer.ok && PERMANENT_CODES.has(answer.code)))
-        this.#finishLog(known, false, asking)
+      tracked.tries += 1
+      if (!response.ok && UNREACHABLE_CODES.has(response.code)) this.#unreachableSince.set(node, context.now())
+      if (tracked.tries >= MAX_ATTEMPTS || (!response.ok && PERMANENT_CODES.has(response.code)))
+        this.#finishLog(tracked, false, context)
       return false
     }
-    known.read += lines.length
-    known.lines.push(...lines.filter(isRelevantLogLine))
-    const isWhole = lines.length < PAGE_LINES
-    if (!isWhole && known.read < MAX_LINES) return true
-    this.#finishLog(known, isWhole, asking)
+    tracked.read += lines.length
+    tracked.lines.push(...lines.filter(isRelevantLogLine))
+    const isComplete = lines.length < PAGE_LINES
+    if (!isComplete && tracked.read < MAX_LINES) return true
+    this.#finishLog(tracked, isComplete, context)
     return false
   }
 
-  #finishLog(known: TrackedTask, whole: boolean, asking: PollContext): void {
-    const log = readTaskLog(known.lines, whole)
-    const { task } = known
-    known.lines = []
-    known.read = 0
+  #finishLog(tracked: TrackedTask, isComplete: boolean, context: PollContext): void {
+    const log = parseTaskLog(tracked.lines, isComplete)
+    const { task } = tracked
+    tracked.lines = []
+    tracked.read = 0
     if (task.endS !== undefined) {
-      known.log = log
+      tracked.log = log
     } else if (log.end === undefined) {
       // The task is still running. It was missing from the task list only because the node that returned the list does
       // not know about it yet.
-      known.tries += 1
+      tracked.tries += 1
     } else {
-      known.log = log
-      known.task = { ...task, endS: Math.round(asking.now().wallMs / 1000), status: log.end }
+      tracked.log = log
+      tracked.task = { ...task, endS: Math.round(context.now().wallMs / 1000), status: log.end }
     }
   }
 
-  #pruneOldTasks(now: At, listed: ReadonlySet<string>): void {
+  #pruneOldTasks(now: Instant, listedTasks: ReadonlySet<string>): void {
     const oldestS = now.wallMs / 1000 - RETENTION_S
     for (const [upid, { task }] of this.#trackedTasks) {
-      if (!listed.has(upid) && (task.startS < oldestS || this.#trackedTasks.size > MAX_TRACKED_TASKS))
+      if (!listedTasks.has(upid) && (task.startS < oldestS || this.#trackedTasks.size > MAX_TRACKED_TASKS))
         this.#trackedTasks.delete(upid)
     }
   }
@@ -152,11 +155,11 @@ export class TasksSection implements SectionReader<'tasks'> {
     this.#logs = logs
   }
 
-  async read(asking: PollContext): Promise<SectionOutcome<readonly Task[]>> {
-    const answer = await asking.ask({ method: 'GET', path: TASK_LIST_PATH })
-    if (!answer.ok) return answer
-    const listed = readTasks(answer.value.data)
-    if (listed === undefined) return unexpectedFormat(answer.value.at, TASK_LIST_PATH)
-    return { ok: true, at: answer.value.at, value: await this.#logs.addLogsAndPastTasks(listed, asking) }
+  async read(context: PollContext): Promise<SectionOutcome<readonly Task[]>> {
+    const response = await context.ask({ method: 'GET', path: TASK_LIST_PATH })
+    if (!response.ok) return response
+    const listedTasks = parseTaskList(response.value.data)
+    if (listedTasks === undefined) return unexpectedFormatFailure(response.value.at, TASK_LIST_PATH)
+    return { ok: true, at: response.value.at, value: await this.#logs.addLogsAndPastTasks(listedTasks, context) }
   }
 }

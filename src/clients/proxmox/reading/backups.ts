@@ -1,16 +1,25 @@
-import type { Backups, ServerStorage } from '../../../core/cluster/types.ts'
-import { flag, maybeNumber, maybeText, number, optional, type Row, rows, text } from '../../../core/loose.ts'
+import type { BackupServerStorage, BackupSettings } from '../../../core/cluster/types.ts'
+import {
+  asBoolean,
+  asRows,
+  asText,
+  maybeNumber,
+  maybeText,
+  numberOrZero,
+  optional,
+  type Row,
+} from '../../../core/lenient-parse.ts'
 
 /** Parses `GET /cluster/backup` and `GET /cluster/backup-info/not-backed-up`. */
-export function readBackups(jobs: unknown, notBackedUp: unknown): Backups | undefined {
-  const jobRows = rows(jobs)
-  const guestRows = rows(notBackedUp)
+export function readBackups(jobs: unknown, notBackedUp: unknown): BackupSettings | undefined {
+  const jobRows = asRows(jobs)
+  const guestRows = asRows(notBackedUp)
   if (jobRows === undefined || guestRows === undefined) return undefined
   return {
     jobs: jobRows.map((row) => ({
       id: maybeText(row.id) ?? 'unnamed',
-      enabled: row.enabled === undefined || flag(row.enabled),
-      ...optional('schedule', jobScheduleOf(row)),
+      enabled: row.enabled === undefined || asBoolean(row.enabled),
+      ...optional('schedule', parseJobSchedule(row)),
       ...optional('nextRunS', maybeNumber(row['next-run'])),
       ...optional('vmids', parseNumberList(row.vmid)),
       ...optional('exclude', parseNumberList(row.exclude)),
@@ -21,27 +30,27 @@ export function readBackups(jobs: unknown, notBackedUp: unknown): Backups | unde
     notBackedUp: guestRows
       .filter((row) => maybeNumber(row.vmid) !== undefined)
       .map((row) => {
-        const vmid = number(row.vmid)
+        const vmid = numberOrZero(row.vmid)
         return { id: `${row.type === 'lxc' ? 'lxc' : 'qemu'}/${vmid}`, vmid, name: maybeText(row.name) ?? String(vmid) }
       }),
   }
 }
 
 /** Parses `GET /storage?type=pbs`. */
-export function readServerStorages(data: unknown): readonly ServerStorage[] | undefined {
-  return rows(data)
-    ?.filter((row) => row.type === 'pbs' && !flag(row.disable))
+export function readServerStorages(data: unknown): readonly BackupServerStorage[] | undefined {
+  return asRows(data)
+    ?.filter((row) => row.type === 'pbs' && !asBoolean(row.disable))
     .map((row) => ({
-      storage: text(row.storage),
-      server: text(row.server),
-      datastore: text(row.datastore),
-      namespace: text(row.namespace),
+      storage: asText(row.storage),
+      server: asText(row.server),
+      datastore: asText(row.datastore),
+      namespace: asText(row.namespace),
       ...optional('fingerprint', maybeText(row.fingerprint)),
     }))
 }
 
 /** Returns the schedule of a job. Jobs created before 7.1 have days and a start time instead. */
-function jobScheduleOf(row: Row): string | undefined {
+function parseJobSchedule(row: Row): string | undefined {
   const days = maybeText(row.dow)
   const time = maybeText(row.starttime)
   return maybeText(row.schedule) ?? (time === undefined ? undefined : [days, time].filter(Boolean).join(' '))
@@ -51,5 +60,5 @@ function jobScheduleOf(row: Row): string | undefined {
 function parseNumberList(value: unknown): readonly number[] | undefined {
   return maybeText(value)
     ?.split(/[,; ]+/)
-    .flatMap((each) => maybeNumber(each) ?? [])
+    .flatMap((item) => maybeNumber(item) ?? [])
 }

@@ -1,9 +1,9 @@
 import type { Certificate } from '../../../core/cluster/types.ts'
-import { maybeNumber, maybeText, optional, rows } from '../../../core/loose.ts'
+import { asRows, maybeNumber, maybeText, optional } from '../../../core/lenient-parse.ts'
 
 /** Parses `GET /nodes/{node}/certificates/info`. */
 export function readCertificates(data: unknown): readonly Certificate[] | undefined {
-  return rows(data)?.flatMap((row) => {
+  return asRows(data)?.flatMap((row) => {
     const notAfterS = maybeNumber(row.notafter)
     if (notAfterS === undefined) return []
     const certificate: Certificate = {

@@ -1,64 +1,64 @@
 import { isIP } from 'node:net'
 import type { GuestConfig } from '../../../core/cluster/types.ts'
 import {
-  flag,
+  asBoolean,
+  asRow,
+  asRows,
+  asText,
   maybeNonNegative,
   maybeNumber,
   maybeText,
   optional,
   parsePropertyString,
   type Row,
-  row,
-  rows,
-  text,
-} from '../../../core/loose.ts'
+} from '../../../core/lenient-parse.ts'
 import { readGuestNeeds } from '../../../core/placement/guest-needs.ts'
 
 /** Parses `GET /nodes/{node}/qemu/{vmid}/config` and its `lxc` equivalent. */
 export function readGuestConfig(data: unknown): GuestConfig | undefined {
-  const given = row(data)
-  if (given === undefined) return undefined
-  const startup = parsePropertyString(text(given.startup), 'order')
-  const watchdog = maybeText(given.watchdog)
+  const config = asRow(data)
+  if (config === undefined) return undefined
+  const startup = parsePropertyString(asText(config.startup), 'order')
+  const watchdog = maybeText(config.watchdog)
   return {
-    onboot: flag(given.onboot),
-    ...(typeof given.ostype === 'string' && { ostype: given.ostype }),
-    agent: flag(parsePropertyString(text(given.agent), 'enabled').enabled),
-    addresses: addressesOfConfig(given),
-    storages: storagesOfConfig(given),
-    startNeeds: readGuestNeeds(given),
+    onboot: asBoolean(config.onboot),
+    ...(typeof config.ostype === 'string' && { ostype: config.ostype }),
+    agent: asBoolean(parsePropertyString(asText(config.agent), 'enabled').enabled),
+    addresses: listConfiguredAddresses(config),
+    storages: listConfiguredStorages(config),
+    startNeeds: readGuestNeeds(config),
     ...optional('order', maybeNumber(startup.order)),
     ...optional('upS', maybeNonNegative(startup.up)),
     ...optional('downS', maybeNonNegative(startup.down)),
-    ...optional('lock', maybeText(given.lock)),
+    ...optional('lock', maybeText(config.lock)),
     // The value looks like `creation-qemu=11.0.2,ctime=1797553297`.
-    ...optional('createdS', maybeNumber(parsePropertyString(text(given.meta), 'meta').ctime)),
+    ...optional('createdS', maybeNumber(parsePropertyString(asText(config.meta), 'meta').ctime)),
     // The model may appear without the `model=` key.
     ...optional('watchdog', watchdog === undefined || /(?:^|,)model=/.test(watchdog) ? watchdog : `model=${watchdog}`),
   }
 }
 
-const DISK_KEY = /^(?:ide|sata|scsi|virtio|efidisk|tpmstate|mp)\d+$|^rootfs$/
+const DISK_KEY_PATTERN = /^(?:ide|sata|scsi|virtio|efidisk|tpmstate|mp)\d+$|^rootfs$/
 /**
  * Matches `local-lvm:vm-100-disk-0`, which may have a `file=` prefix in a VM, but not `none`, devices or bind mounts.
  */
-const VOLUME = /^(?:(?:file|volume)=)?([A-Za-z][A-Za-z0-9._-]*):/
+const VOLUME_STORAGE_PATTERN = /^(?:(?:file|volume)=)?([A-Za-z][A-Za-z0-9._-]*):/
 
 /** Returns the storages of a guest's disks and CD image. The guest cannot start if any of them is missing. */
-function storagesOfConfig(config: Row): readonly string[] {
+function listConfiguredStorages(config: Row): readonly string[] {
   const found = Object.entries(config).flatMap(([name, value]) => {
-    const storage = DISK_KEY.test(name) ? VOLUME.exec(text(value))?.[1] : undefined
+    const storage = DISK_KEY_PATTERN.test(name) ? VOLUME_STORAGE_PATTERN.exec(asText(value))?.[1] : undefined
     return storage === undefined ? [] : [storage]
   })
   return [...new Set(found)].sort()
 }
 
 /** Returns the addresses that are set by cloud-init (`ipconfig0`) or configured for a container (`net0`). */
-function addressesOfConfig(config: Row): readonly string[] {
+function listConfiguredAddresses(config: Row): readonly string[] {
   const found = Object.entries(config)
     .filter(([name]) => /^(?:ipconfig|net)\d+$/.test(name))
     .flatMap(([, value]) => {
-      const { ip, ip6 } = parsePropertyString(text(value), 'model')
+      const { ip, ip6 } = parsePropertyString(asText(value), 'model')
       return [ip, ip6]
     })
   return normalizeAddresses(found)
@@ -66,18 +66,20 @@ function addressesOfConfig(config: Row): readonly string[] {
 
 /** Parses `GET .../agent/network-get-interfaces`, which returns `{ result: [{ ip-addresses: [{ ip-address }] }] }`. */
 export function readAgentAddresses(data: unknown): readonly string[] {
-  const interfaces = rows(row(data)?.result) ?? []
-  const found = interfaces.flatMap((each) => (rows(each['ip-addresses']) ?? []).map((address) => address['ip-address']))
+  const interfaces = asRows(asRow(data)?.result) ?? []
+  const found = interfaces.flatMap((iface) =>
+    (asRows(iface['ip-addresses']) ?? []).map((address) => address['ip-address']),
+  )
   return normalizeAddresses(found)
 }
 
 /** Parses `GET /nodes/{node}/lxc/{vmid}/interfaces`, whose rows have fields such as `inet: 10.0.0.5/24`. */
 export function readContainerAddresses(data: unknown): readonly string[] {
-  return normalizeAddresses((rows(data) ?? []).flatMap((each) => [each.inet, each.inet6]))
+  return normalizeAddresses((asRows(data) ?? []).flatMap((iface) => [iface.inet, iface.inet6]))
 }
 
 /** Strips the prefix lengths, and drops loopback and IPv6 link-local addresses. */
-function normalizeAddresses(found: readonly unknown[]): readonly string[] {
-  const bare = found.map((each) => text(each).split('/')[0]?.toLowerCase() ?? '')
-  return [...new Set(bare)].filter((address) => isIP(address) !== 0 && !/^(?:127\.|::1$|fe80:)/.test(address))
+function normalizeAddresses(values: readonly unknown[]): readonly string[] {
+  const addresses = values.map((value) => asText(value).split('/')[0]?.toLowerCase() ?? '')
+  return [...new Set(addresses)].filter((address) => isIP(address) !== 0 && !/^(?:127\.|::1$|fe80:)/.test(address))
 }

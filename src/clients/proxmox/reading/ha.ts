@@ -1,5 +1,14 @@
-import type { HaService, HaStatus, Lrm } from '../../../core/cluster/types.ts'
-import { flag, maybeText, number, optional, type Row, row, rows, text } from '../../../core/loose.ts'
+import type { HaService, HaStatus, LrmStatus } from '../../../core/cluster/types.ts'
+import {
+  asBoolean,
+  asRow,
+  asRows,
+  asText,
+  maybeText,
+  numberOrZero,
+  optional,
+  type Row,
+} from '../../../core/lenient-parse.ts'
 
 const HA_ARMED_STATES = ['armed', 'standby', 'disarming', 'disarmed'] as const
 
@@ -9,25 +18,27 @@ const HA_ARMED_STATES = ['armed', 'standby', 'disarming', 'disarmed'] as const
  * resource managers (LRMs) only in display text.
  */
 export function readHa(current: unknown, manager: unknown): HaStatus | undefined {
-  const items = rows(current)
+  const items = asRows(current)
   if (items === undefined) return undefined
-  const of = (type: string) => items.filter((item) => item.type === type)
-  const [quorum] = of('quorum')
-  const [master] = of('master')
-  const [fencing] = of('fencing')
-  const lrmStates = row(row(manager)?.lrm_status) ?? {}
-  const services = of('service').flatMap(readHaService)
-  const isBusy = (node: string) => services.some((each) => each.node === node && !INACTIVE_STATES.has(each.state))
+  const itemsByType = (type: string) => items.filter((item) => item.type === type)
+  const [quorum] = itemsByType('quorum')
+  const [master] = itemsByType('master')
+  const [fencing] = itemsByType('fencing')
+  const lrmStates = asRow(asRow(manager)?.lrm_status) ?? {}
+  const services = itemsByType('service').flatMap(readHaService)
+  const isBusy = (node: string) => services.some((entry) => entry.node === node && !INACTIVE_STATES.has(entry.state))
   return {
-    quorate: flag(quorum?.quorate),
-    armed: HA_ARMED_STATES.find((each) => each === fencing?.['armed-state']) ?? 'unknown',
-    lrms: of('lrm').map((item) => readLrm(item, row(lrmStates[text(item.node)]), isBusy(text(item.node)))),
+    quorate: asBoolean(quorum?.quorate),
+    armed: HA_ARMED_STATES.find((entry) => entry === fencing?.['armed-state']) ?? 'unknown',
+    lrms: itemsByType('lrm').map((item) =>
+      readLrm(item, asRow(lrmStates[asText(item.node)]), isBusy(asText(item.node))),
+    ),
     services,
-    nodeStates: nodeStates(manager),
-    ...optional('maintenanceWanted', maintenanceWanted(manager)),
+    nodeStates: parseNodeStates(manager),
+    ...optional('maintenanceWanted', parseMaintenanceRequests(manager)),
     ...optional(
       'master',
-      master === undefined ? undefined : { node: text(master.node), timestampS: number(master.timestamp) },
+      master === undefined ? undefined : { node: asText(master.node), timestampS: numberOrZero(master.timestamp) },
     ),
     ...optional('resourceMode', maybeText(fencing?.resource_mode)),
   }
@@ -37,20 +48,20 @@ export function readHa(current: unknown, manager: unknown): HaStatus | undefined
  * Parses an LRM status such as `pve3 (old timestamp - dead?, watchdog standby, Fri Nov 20 18:47:26 2026)`. The watchdog
  * part is missing before pve-ha-manager 5.1.3. `given` is the status that the LRM itself wrote.
  */
-function readLrm(item: Row, given: Row | undefined, isBusy: boolean): Lrm {
-  const words = text(item.status)
-  const [first = ''] = (/\((.*)\)/.exec(words)?.[1] ?? '').split(', ')
-  const dead = /old timestamp|dead\?/.test(first)
-  const isVague = dead || /unable to read|time drift/.test(words)
-  const agent = maybeText(given?.state)
+function readLrm(item: Row, lrmStatus: Row | undefined, isBusy: boolean): LrmStatus {
+  const words = asText(item.status)
+  const [displayedState = ''] = (/\((.*)\)/.exec(words)?.[1] ?? '').split(', ')
+  const dead = /old timestamp|dead\?/.test(displayedState)
+  const isStateUnreliable = dead || /unable to read|time drift/.test(words)
+  const agentState = maybeText(lrmStatus?.state)
   return {
-    node: text(item.node),
-    timestampS: number(item.timestamp),
-    state: isVague ? (agent ?? 'unknown') : first || 'unknown',
+    node: asText(item.node),
+    timestampS: numberOrZero(item.timestamp),
+    state: isStateUnreliable ? (agentState ?? 'unknown') : displayedState || 'unknown',
     dead,
-    watchdog: lrmWatchdogState(agent ?? first, words, dead, isBusy),
+    watchdog: inferLrmWatchdogState(agentState ?? displayedState, words, dead, isBusy),
     words,
-    ...optional('mode', maybeText(given?.mode)),
+    ...optional('mode', maybeText(lrmStatus?.mode)),
   }
 }
 
@@ -62,8 +73,13 @@ function readLrm(item: Row, given: Row | undefined, isBusy: boolean): Lrm {
  * because it can be misleading: it shows `standby` or `released` for an LRM that has lost its lock and is about to be
  * reset, and `active` for an LRM in maintenance that has closed its watchdog.
  */
-function lrmWatchdogState(agent: string, words: string, dead: boolean, isBusy: boolean): Lrm['watchdog'] {
-  switch (agent) {
+function inferLrmWatchdogState(
+  agentState: string,
+  statusText: string,
+  dead: boolean,
+  isBusy: boolean,
+): LrmStatus['watchdog'] {
+  switch (agentState) {
     case 'idle':
     case 'wait_for_agent_lock':
       return 'standby'
@@ -75,24 +91,24 @@ function lrmWatchdogState(agent: string, words: string, dead: boolean, isBusy: b
     case 'maintenance':
       return isBusy ? 'active' : 'standby'
   }
-  const given = /watchdog (active|standby|released)/.exec(words)?.[1]
-  if (given === undefined || dead) return 'unknown'
-  return given === 'active' ? 'active' : 'standby'
+  const displayedState = /watchdog (active|standby|released)/.exec(statusText)?.[1]
+  if (displayedState === undefined || dead) return 'unknown'
+  return displayedState === 'active' ? 'active' : 'standby'
 }
 
 /** The states in which HA does not count a service as active (count_active_services in PVE/HA/Tools.pm). */
 const INACTIVE_STATES = new Set(['stopped', 'freeze', 'error', 'request_start', 'ignored'])
 
 function readHaService(item: Row): HaService[] {
-  const sid = maybeText(item.sid) ?? text(item.id).replace(/^service:/, '')
+  const sid = maybeText(item.sid) ?? asText(item.id).replace(/^service:/, '')
   if (sid === '') return []
   const state = maybeText(item.crm_state) ?? maybeText(item.state) ?? 'unknown'
-  return [{ sid, node: text(item.node), state, ...optional('requestState', maybeText(item.request_state)) }]
+  return [{ sid, node: asText(item.node), state, ...optional('requestState', maybeText(item.request_state)) }]
 }
 
-function nodeStates(manager: unknown): Readonly<Record<string, string>> {
-  const states = row(row(row(manager)?.manager_status)?.node_status) ?? {}
-  return Object.fromEntries(Object.entries(states).map(([node, state]) => [node, text(state)]))
+function parseNodeStates(manager: unknown): Readonly<Record<string, string>> {
+  const states = asRow(asRow(asRow(manager)?.manager_status)?.node_status) ?? {}
+  return Object.fromEntries(Object.entries(states).map(([node, state]) => [node, asText(state)]))
 }
 
 /**
@@ -100,9 +116,9 @@ function nodeStates(manager: unknown): Readonly<Record<string, string>> {
  * Only `node_request` shows this (PVE/HA/Manager.pm, pve-ha-manager 3.6 to 5.2). The node state does not, because with
  * `shutdown_policy=migrate` an LRM enters maintenance on every reboot (PVE/HA/LRM.pm, PVE/HA/NodeStatus.pm).
  */
-function maintenanceWanted(manager: unknown): readonly string[] | undefined {
-  const status = row(row(manager)?.manager_status)
+function parseMaintenanceRequests(manager: unknown): readonly string[] | undefined {
+  const status = asRow(asRow(manager)?.manager_status)
   if (status === undefined) return undefined
-  const requests = Object.entries(row(status.node_request) ?? {})
-  return requests.filter(([, request]) => flag(row(request)?.maintenance)).map(([node]) => node)
+  const requests = Object.entries(asRow(status.node_request) ?? {})
+  return requests.filter(([, request]) => asBoolean(asRow(request)?.maintenance)).map(([node]) => node)
 }

@@ -1,30 +1,30 @@
 import type { NodeStatus } from '../../../core/cluster/types.ts'
-import { maybeText, number, row, text } from '../../../core/loose.ts'
+import { asRow, asText, maybeText, numberOrZero } from '../../../core/lenient-parse.ts'
 
 /**
  * Parses `GET /nodes/{node}/status`. Load averages are strings, and the kernel release is a separate field since 8.0.
  */
-export function readNode(data: unknown): NodeStatus | undefined {
-  const given = row(data)
-  if (given === undefined || given.uptime === undefined) return undefined
-  const memory = row(given.memory)
-  const root = row(given.rootfs)
-  const loads = Array.isArray(given.loadavg) ? given.loadavg : []
+export function readNodeStatus(data: unknown): NodeStatus | undefined {
+  const status = asRow(data)
+  if (status === undefined || status.uptime === undefined) return undefined
+  const memory = asRow(status.memory)
+  const root = asRow(status.rootfs)
+  const loads = Array.isArray(status.loadavg) ? status.loadavg : []
   return {
-    uptimeS: number(given.uptime),
-    kernel: maybeText(row(given['current-kernel'])?.release) ?? kernelOf(text(given.kversion)),
-    pveVersion: text(given.pveversion),
-    loads: loads.map(number),
-    cpuRatio: number(given.cpu),
-    cpus: number(row(given.cpuinfo)?.cpus),
-    memoryBytes: number(memory?.used),
-    memoryMaxBytes: number(memory?.total),
-    rootUsedBytes: number(root?.used),
-    rootTotalBytes: number(root?.total),
+    uptimeS: numberOrZero(status.uptime),
+    kernel: maybeText(asRow(status['current-kernel'])?.release) ?? parseKernelRelease(asText(status.kversion)),
+    pveVersion: asText(status.pveversion),
+    loads: loads.map(numberOrZero),
+    cpuRatio: numberOrZero(status.cpu),
+    cpus: numberOrZero(asRow(status.cpuinfo)?.cpus),
+    memoryBytes: numberOrZero(memory?.used),
+    memoryMaxBytes: numberOrZero(memory?.total),
+    rootUsedBytes: numberOrZero(root?.used),
+    rootTotalBytes: numberOrZero(root?.total),
   }
 }
 
 /** Extracts the release from a string such as `Linux 5.15.102-1-pve #1 SMP PVE 5.15.102-1 (...)`. */
-function kernelOf(words: string): string {
-  return /^Linux (\S+)/.exec(words)?.[1] ?? words
+function parseKernelRelease(versionString: string): string {
+  return /^Linux (\S+)/.exec(versionString)?.[1] ?? versionString
 }

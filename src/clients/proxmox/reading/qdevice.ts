@@ -1,4 +1,4 @@
-import { maybeText, optional, row } from '../../../core/loose.ts'
+import { asRow, maybeText, optional } from '../../../core/lenient-parse.ts'
 import type { QDevice } from '../../../core/state/features/update-observation.ts'
 
 /**
@@ -6,25 +6,25 @@ import type { QDevice } from '../../../core/state/features/update-observation.ts
  * QDevice.
  */
 export function readQDevice(data: unknown): QDevice | undefined {
-  const given = row(data)
+  const fields = asRow(data)
   // An empty list is accepted too, because Perl code easily returns one in place of an empty hash.
-  if (given === undefined) return Array.isArray(data) && data.length === 0 ? NO_QDEVICE : undefined
-  if (Object.keys(given).length === 0) return NO_QDEVICE
-  const state = maybeText(given.State)
-  const poll = maybeText(given['Last poll call'])
+  if (fields === undefined) return Array.isArray(data) && data.length === 0 ? NO_QDEVICE : undefined
+  if (Object.keys(fields).length === 0) return NO_QDEVICE
+  const state = maybeText(fields.State)
+  const lastPoll = maybeText(fields['Last poll call'])
   return {
-    state: stateOf(state),
-    words: [state ?? 'no state reported', ...(poll === undefined ? [] : [`last poll ${poll}`])].join(', '),
-    ...optional('algorithm', maybeText(given.Algorithm)),
-    ...optional('model', maybeText(given.Model)),
-    ...optional('host', maybeText(given['QNetd host'])),
-    ...optional('tieBreaker', maybeText(given['Tie-breaker'])),
+    state: parseQDeviceState(state),
+    words: [state ?? 'no state reported', ...(lastPoll === undefined ? [] : [`last poll ${lastPoll}`])].join(', '),
+    ...optional('algorithm', maybeText(fields.Algorithm)),
+    ...optional('model', maybeText(fields.Model)),
+    ...optional('host', maybeText(fields['QNetd host'])),
+    ...optional('tieBreaker', maybeText(fields['Tie-breaker'])),
   }
 }
 
 const NO_QDEVICE: QDevice = { state: 'none', words: 'none' }
 
-function stateOf(state: string | undefined): QDevice['state'] {
+function parseQDeviceState(state: string | undefined): QDevice['state'] {
   if (state === undefined) return 'unknown'
   if (/^connected$/i.test(state)) return 'connected'
   return /fail|disconnect|error|refused|timeout/i.test(state) ? 'failed' : 'unknown'

@@ -1,14 +1,14 @@
 import fc from 'fast-check'
 import { describe, expect, test } from 'vitest'
-import { readCeph } from '../../../core/cluster/ceph-status.ts'
-import { readTasks } from '../../../core/cluster/task-log.ts'
+import { parseCephStatus } from '../../../core/cluster/ceph-status.ts'
+import { parseTaskList } from '../../../core/cluster/task-log.ts'
 import { readBackups } from './backups.ts'
 import { readCertificates } from './certificates.ts'
 import { readAgentAddresses, readContainerAddresses, readGuestConfig } from './guest-config.ts'
 import { readHa } from './ha.ts'
 import { readHistory } from './history.ts'
 import { readJournal } from './journal.ts'
-import { readNode } from './node.ts'
+import { readNodeStatus } from './node.ts'
 import { readPermissions } from './permissions.ts'
 import { readQDevice } from './qdevice.ts'
 import { readReplication } from './replication.ts'
@@ -16,20 +16,20 @@ import { readResources } from './resources.ts'
 import { readServices } from './services.ts'
 import { readClusterStatus } from './status.ts'
 import { readStorage } from './storage.ts'
-import { readTaskStatus } from './task-end.ts'
+import { readTaskStatus } from './task-status.ts'
 import { readKernels, readPendingUpdates } from './updates.ts'
 import { readVersion } from './version.ts'
 import { readVotes } from './votes.ts'
 
 test('no parser throws on arbitrary input', () => {
   const readers = [
-    readCeph,
+    parseCephStatus,
     readCertificates,
     readAgentAddresses,
     readContainerAddresses,
     readGuestConfig,
     readHistory,
-    readNode,
+    readNodeStatus,
     readPermissions,
     readQDevice,
     readReplication,
@@ -37,7 +37,7 @@ test('no parser throws on arbitrary input', () => {
     readServices,
     readClusterStatus,
     readStorage,
-    readTasks,
+    parseTaskList,
     readKernels,
     readPendingUpdates,
     readVersion,
@@ -102,7 +102,7 @@ describe('numbers and booleans', () => {
       nodes: [],
       storages: [],
     })
-    expect(readTasks([{ node: 'a' }])).toEqual([])
+    expect(parseTaskList([{ node: 'a' }])).toEqual([])
   })
 })
 
@@ -244,7 +244,7 @@ describe('kernels', () => {
 
 test('a running task has no end time or status, and a task with warnings counts as successful', () => {
   const running = [{ upid: 'UPID:a:1', node: 'a', starttime: 3, status: 'RUNNING' }]
-  expect(readTasks(running)?.[0]).not.toHaveProperty('status')
+  expect(parseTaskList(running)?.[0]).not.toHaveProperty('status')
   expect(readTaskStatus('u', { status: 'running' })).toBe('running')
   expect(readTaskStatus('u', { status: 'stopped', exitstatus: 'WARNINGS: 2' })).toMatchObject({ ok: true })
   expect(readTaskStatus('u', { status: 'stopped', exitstatus: 'got timeout' })).toEqual({
@@ -257,11 +257,11 @@ test('a running task has no end time or status, and a task with warnings counts 
 
 test('Ceph health checks are parsed with their messages', () => {
   const checks = { OSD_DOWN: { severity: 'HEALTH_WARN', summary: { message: '1 osds down' } }, MON_DOWN: {} }
-  expect(readCeph({ health: { status: 'HEALTH_WARN', checks } })).toEqual({
+  expect(parseCephStatus({ health: { status: 'HEALTH_WARN', checks } })).toEqual({
     health: 'HEALTH_WARN',
     checks: ['OSD_DOWN: 1 osds down', 'MON_DOWN'],
   })
-  expect(readCeph({ health: { status: 'HEALTH_FINE' } })?.health).toBe('unknown')
+  expect(parseCephStatus({ health: { status: 'HEALTH_FINE' } })?.health).toBe('unknown')
 })
 
 test('certificates are parsed, and one without an expiry date is skipped', () => {

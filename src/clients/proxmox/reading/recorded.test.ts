@@ -1,12 +1,12 @@
 import { describe, expect, test } from 'vitest'
-import { readTasks } from '../../../core/cluster/task-log.ts'
-import { recorded, recordedText } from '../testing/recorded.ts'
+import { parseTaskList } from '../../../core/cluster/task-log.ts'
+import { recordedData, recordedText } from '../testing/recorded.ts'
 import { readBackups } from './backups.ts'
 import { readGuestConfig } from './guest-config.ts'
 import { readHa } from './ha.ts'
 import { readHistory } from './history.ts'
 import { readJournal } from './journal.ts'
-import { readNode } from './node.ts'
+import { readNodeStatus } from './node.ts'
 import { readPermissions } from './permissions.ts'
 import { readQDevice } from './qdevice.ts'
 import { readReplication } from './replication.ts'
@@ -19,7 +19,7 @@ import { readVersion } from './version.ts'
 import { readVotes } from './votes.ts'
 
 describe('recorded responses of a healthy cluster', () => {
-  const data = (name: string) => recorded(`healthy/${name}`)
+  const data = (name: string) => recordedData(`healthy/${name}`)
 
   test('the recorded cluster status is parsed', () => {
     expect(readClusterStatus(data('cluster_status'))).toEqual({
@@ -125,7 +125,7 @@ describe('recorded responses of a healthy cluster', () => {
   })
 
   test('the recorded tasks of the cluster and of a node are parsed', () => {
-    const tasks = readTasks(data('cluster_tasks'))
+    const tasks = parseTaskList(data('cluster_tasks'))
     expect(tasks?.length).toBeGreaterThan(5)
     expect(tasks?.[0]).toEqual({
       upid: 'UPID:pve3:000000A5:0004C75B:6B0094B1:qmstart:103:root@pam:',
@@ -137,7 +137,7 @@ describe('recorded responses of a healthy cluster', () => {
       endS: 1_795_200_177,
       status: 'OK',
     })
-    expect(readTasks(data('nodes_pve1_tasks'))?.some(({ status }) => status === 'WARNINGS: 1')).toBe(true)
+    expect(parseTaskList(data('nodes_pve1_tasks'))?.some(({ status }) => status === 'WARNINGS: 1')).toBe(true)
   })
 
   test('the recorded backup and replication jobs are parsed', () => {
@@ -149,7 +149,7 @@ describe('recorded responses of a healthy cluster', () => {
   })
 
   test('the recorded status of a node is parsed', () => {
-    expect(readNode(data('nodes_pve1_status'))).toEqual({
+    expect(readNodeStatus(data('nodes_pve1_status'))).toEqual({
       uptimeS: 3397,
       kernel: '6.18.44-fc-v669',
       pveVersion: 'pve-manager/9.2.11/14a22df3deadbeef',
@@ -221,7 +221,7 @@ describe('recorded responses of a healthy cluster', () => {
 })
 
 describe('recorded responses of a cluster whose third node is down', () => {
-  const data = (name: string) => recorded(`nodedown/${name}`)
+  const data = (name: string) => recordedData(`nodedown/${name}`)
 
   test('a dead node is offline, even though HA lists it as online and its storage as available', () => {
     expect(readClusterStatus(data('cluster_status'))?.members).toContainEqual(
@@ -236,9 +236,9 @@ describe('recorded responses of a cluster whose third node is down', () => {
 
   test('the other sections are parsed normally while a node is down', () => {
     expect(readHa(data('cluster_ha_status_current'), undefined)?.lrms).toHaveLength(3)
-    expect(readTasks(data('cluster_tasks'))?.length).toBeGreaterThan(5)
+    expect(parseTaskList(data('cluster_tasks'))?.length).toBeGreaterThan(5)
     expect(readQDevice(data('cluster_config_qdevice'))?.state).toBe('connected')
-    expect(readNode(data('nodes_pve1_status'))?.uptimeS).toBe(3439)
+    expect(readNodeStatus(data('nodes_pve1_status'))?.uptimeS).toBe(3439)
     expect(readVersion(data('version'))?.release).toBe('9.2')
   })
 })

@@ -1,25 +1,33 @@
 import type { ClusterStatus, Member } from '../../../core/cluster/types.ts'
-import { flag, maybeNumber, maybeText, number, optional, rows, text } from '../../../core/loose.ts'
+import {
+  asBoolean,
+  asRows,
+  asText,
+  maybeNumber,
+  maybeText,
+  numberOrZero,
+  optional,
+} from '../../../core/lenient-parse.ts'
 
 /** Parses `GET /cluster/status`. A standalone node returns no cluster row and counts as quorate. */
 export function readClusterStatus(data: unknown): ClusterStatus | undefined {
-  const all = rows(data)
-  if (all === undefined) return undefined
-  const cluster = all.find((row) => row.type === 'cluster')
-  const members = all
+  const statusRows = asRows(data)
+  if (statusRows === undefined) return undefined
+  const cluster = statusRows.find((row) => row.type === 'cluster')
+  const members = statusRows
     .filter((row) => row.type === 'node' && maybeText(row.name) !== undefined)
     .map(
       (row): Member => ({
-        name: text(row.name),
-        nodeId: number(row.nodeid),
-        online: flag(row.online),
-        local: flag(row.local),
+        name: asText(row.name),
+        nodeId: numberOrZero(row.nodeid),
+        online: asBoolean(row.online),
+        local: asBoolean(row.local),
         ...optional('ip', maybeText(row.ip)),
       }),
     )
   if (members.length === 0) return undefined
   return {
-    quorate: cluster === undefined || flag(cluster.quorate),
+    quorate: cluster === undefined || asBoolean(cluster.quorate),
     members,
     ...optional('name', maybeText(cluster?.name)),
     ...optional('configVersion', maybeNumber(cluster?.version)),

@@ -1,13 +1,13 @@
-import type { Updates } from '../../../core/cluster/types.ts'
-import { maybeText, optional, type Row, rows, text } from '../../../core/loose.ts'
+import type { NodeUpdates } from '../../../core/cluster/types.ts'
+import { asRows, asText, maybeText, optional, type Row } from '../../../core/lenient-parse.ts'
 
 /** Parses `GET /nodes/{node}/apt/update`. */
-export function readPendingUpdates(data: unknown): Updates['pending'] | undefined {
-  return rows(data)?.flatMap((row) => {
+export function readPendingUpdates(data: unknown): NodeUpdates['pending'] | undefined {
+  return asRows(data)?.flatMap((row) => {
     const name = maybeText(row.Package)
     if (name === undefined) return []
     const from = optional('from', maybeText(row.OldVersion))
-    return [{ package: name, to: text(row.Version), ...from, ...optional('origin', maybeText(row.Origin)) }]
+    return [{ package: name, to: asText(row.Version), ...from, ...optional('origin', maybeText(row.Origin)) }]
   })
 }
 
@@ -15,11 +15,11 @@ export function readPendingUpdates(data: unknown): Updates['pending'] | undefine
  * Parses `GET /nodes/{node}/apt/versions`. The running kernel is reported in the row of one package, usually
  * `proxmox-ve`.
  */
-export function readKernels(data: unknown): Pick<Updates, 'runningKernel' | 'newestKernel'> | undefined {
-  const packages = rows(data)
+export function readKernels(data: unknown): Pick<NodeUpdates, 'runningKernel' | 'newestKernel'> | undefined {
+  const packages = asRows(data)
   if (packages === undefined) return undefined
-  const running = packages.map((row) => maybeText(row.RunningKernel)).find((each) => each !== undefined)
-  const [newest] = packages.flatMap(kernelOf).sort((a, b) => compareKernelReleases(b, a))
+  const running = packages.map((row) => maybeText(row.RunningKernel)).find((release) => release !== undefined)
+  const [newest] = packages.flatMap(parseInstalledKernel).sort((a, b) => compareKernelReleases(b, a))
   return { ...optional('runningKernel', running), ...optional('newestKernel', newest) }
 }
 
@@ -27,9 +27,9 @@ export function readKernels(data: unknown): Pick<Updates, 'runningKernel' | 'new
  * Returns the release of an installed kernel such as `proxmox-kernel-6.8.12-4-pve-signed` or
  * `pve-kernel-5.15.102-1-pve`, and ignores metapackages.
  */
-function kernelOf(row: Row): string[] {
+function parseInstalledKernel(row: Row): string[] {
   if (row.CurrentState !== 'Installed') return []
-  const [, release] = /^(?:proxmox|pve)-kernel-(\d+(?:\.\d+)+-\d+-pve)(?:-signed)?$/.exec(text(row.Package)) ?? []
+  const [, release] = /^(?:proxmox|pve)-kernel-(\d+(?:\.\d+)+-\d+-pve)(?:-signed)?$/.exec(asText(row.Package)) ?? []
   return release === undefined ? [] : [release]
 }
 

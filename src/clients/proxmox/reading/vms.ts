@@ -1,22 +1,22 @@
-import { maybeNumber, maybeText, number, row, rows, text } from '../../../core/loose.ts'
+import { asRow, asRows, asText, maybeNumber, maybeText, numberOrZero } from '../../../core/lenient-parse.ts'
 import { parseWatchdogSetting, type VmSample, type WatchdogSettings } from '../../../core/state/features/guests.ts'
 
 /** Parses `GET .../status/current`, or a row of `GET /nodes/{node}/qemu?full=1` (`vmstatus` in PVE/QemuServer.pm). */
 export function readVmSample(node: string, data: unknown): VmSample | undefined {
-  const given = row(data)
-  const vmid = maybeNumber(given?.vmid)
-  if (given === undefined || vmid === undefined) return undefined
-  const pid = maybeNumber(given.pid)
-  const state = text(given.qmpstatus ?? given.status)
-  const faults = maybeNumber(row(given.ballooninfo)?.minor_page_faults)
+  const vm = asRow(data)
+  const vmid = maybeNumber(vm?.vmid)
+  if (vm === undefined || vmid === undefined) return undefined
+  const pid = maybeNumber(vm.pid)
+  const state = asText(vm.qmpstatus ?? vm.status)
+  const faults = maybeNumber(asRow(vm.ballooninfo)?.minor_page_faults)
   return {
     vmid,
     // If QEMU's monitor times out, Proxmox still reports `running` but omits the fields that come from the monitor.
-    state: state === 'running' && given['running-qemu'] === undefined ? 'unresponsive' : state,
+    state: state === 'running' && vm['running-qemu'] === undefined ? 'unresponsive' : state,
     process: pid === undefined ? undefined : `${node}/${pid}`,
-    uptimeS: number(given.uptime),
-    lock: maybeText(given.lock),
-    activityBytes: number(given.diskread) + number(given.diskwrite) + number(given.netout),
+    uptimeS: numberOrZero(vm.uptime),
+    lock: maybeText(vm.lock),
+    activityBytes: numberOrZero(vm.diskread) + numberOrZero(vm.diskwrite) + numberOrZero(vm.netout),
     faults: faults !== undefined && faults >= 0 ? faults : undefined,
   }
 }
@@ -26,13 +26,13 @@ export function readVmSample(node: string, data: unknown): VmSample | undefined 
  * field.
  */
 export function readWatchdogSettings(data: unknown): WatchdogSettings | undefined {
-  const all = rows(data)
-  if (all === undefined) return undefined
-  const { value, pending, delete: deleted } = all.find(({ key }) => key === 'watchdog') ?? {}
-  const device = (setting: unknown) => (text(setting) === '' ? undefined : parseWatchdogSetting(text(setting)))
+  const configRows = asRows(data)
+  if (configRows === undefined) return undefined
+  const { value, pending, delete: deleted } = configRows.find(({ key }) => key === 'watchdog') ?? {}
+  const parseDevice = (setting: unknown) => (asText(setting) === '' ? undefined : parseWatchdogSetting(asText(setting)))
   return {
-    current: device(value),
-    next: number(deleted) > 0 ? undefined : device(pending ?? value),
-    isWindows: text(all.find(({ key }) => key === 'ostype')?.value).startsWith('w'),
+    current: parseDevice(value),
+    next: numberOrZero(deleted) > 0 ? undefined : parseDevice(pending ?? value),
+    isWindows: asText(configRows.find(({ key }) => key === 'ostype')?.value).startsWith('w'),
   }
 }

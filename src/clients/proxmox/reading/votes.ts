@@ -1,11 +1,11 @@
 import type { NodeVotes } from '../../../core/cluster/types.ts'
-import { maybeNumber, maybeText, number, rows } from '../../../core/loose.ts'
+import { asRows, maybeNumber, maybeText, numberOrZero } from '../../../core/lenient-parse.ts'
 
 /** Parses `GET /cluster/config/nodes`, which lists the nodes of corosync.conf with numbers as strings. */
 export function readVotes(data: unknown): readonly NodeVotes[] | undefined {
-  return rows(data)?.flatMap((row) => {
+  return asRows(data)?.flatMap((row) => {
     const node = maybeText(row.name) ?? maybeText(row.node)
     if (node === undefined) return []
-    return [{ node, nodeId: number(row.nodeid), votes: maybeNumber(row.quorum_votes) ?? 1 }]
+    return [{ node, nodeId: numberOrZero(row.nodeid), votes: maybeNumber(row.quorum_votes) ?? 1 }]
   })
 }

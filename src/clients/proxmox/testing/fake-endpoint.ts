@@ -1,17 +1,17 @@
 import type { Clock } from '../../../ports/clock.ts'
 import type { ApiResponse, CallFailure, CallOptions, CallOutcome, Endpoint } from '../api/endpoint.ts'
-import { classifyErrorResponse } from '../api/refusals.ts'
+import { classifyErrorResponse } from '../api/errors.ts'
 import { type ApiRequest, encodeRequest } from '../api/request.ts'
-import type { ReceivedRequest, Script } from './pve-server.ts'
+import type { ReceivedRequest, ResponseScript } from './pve-server.ts'
 
-export type FakeEndpoint = Endpoint & { script: Script; readonly asked: ReceivedRequest[]; closed: boolean }
+export type FakeEndpoint = Endpoint & { script: ResponseScript; readonly asked: ReceivedRequest[]; closed: boolean }
 
 /**
  * Creates a fake endpoint that uses virtual time and no sockets. A call returns immediately, or times out if the
  * scripted response never arrives.
  */
-export function fakeEndpoint(name: string, clock: Clock, script: Script, timeoutMs = 10_000): FakeEndpoint {
-  const closing = new AbortController()
+export function fakeEndpoint(name: string, clock: Clock, script: ResponseScript, timeoutMs = 10_000): FakeEndpoint {
+  const closeController = new AbortController()
   const fake = {
     name,
     script,
@@ -21,24 +21,24 @@ export function fakeEndpoint(name: string, clock: Clock, script: Script, timeout
     stats: () => [],
     close: () => {
       fake.closed = true
-      closing.abort()
+      closeController.abort()
     },
     call: async (request: ApiRequest, _options: CallOptions): Promise<CallOutcome<ApiResponse>> => {
       const [path = '', query = ''] = encodeRequest(request).target.replace('/api2/json', '').split('?')
       const params = Object.fromEntries(new URLSearchParams(query))
-      const asked: ReceivedRequest = { method: request.method, path, params, headers: {}, connection: 0 }
-      fake.asked.push(asked)
-      const answer = fake.script(asked) ?? { status: 501, reason: 'Unknown method' }
-      if (answer.after !== undefined) {
-        await clock.sleep(timeoutMs, closing.signal)
-        return callFailure(clock, closing.signal.aborted ? 'aborted' : 'timeout', 'sent no complete reply')
+      const received: ReceivedRequest = { method: request.method, path, params, headers: {}, connection: 0 }
+      fake.asked.push(received)
+      const response = fake.script(received) ?? { status: 501, reason: 'Unknown method' }
+      if (response.after !== undefined) {
+        await clock.sleep(timeoutMs, closeController.signal)
+        return callFailure(clock, closeController.signal.aborted ? 'aborted' : 'timeout', 'sent no complete reply')
       }
-      if (answer.hangUp === true) return callFailure(clock, 'unreachable', 'cannot be reached (ECONNREFUSED)')
-      const text = answer.body ?? JSON.stringify({ data: answer.data })
-      const { status = 200, reason = '' } = answer
+      if (response.disconnect === true) return callFailure(clock, 'unreachable', 'cannot be reached (ECONNREFUSED)')
+      const text = response.body ?? JSON.stringify({ data: response.data })
+      const { status = 200, reason = '' } = response
       if (status !== 200) {
         const raw = { ok: true, status, reason, contentType: '', text, wireBytes: 0, droppedBytes: 0 } as const
-        const { code, sentence } = classifyErrorResponse(raw, request.method, (each) => each)
+        const { code, sentence } = classifyErrorResponse(raw, request.method, (value) => value)
         return callFailure(clock, code, sentence)
       }
       const now = clock.now()

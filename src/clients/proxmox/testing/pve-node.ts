@@ -1,5 +1,5 @@
 import type { ReceivedRequest, ScriptedResponse } from './pve-server.ts'
-import { recorded, recordedText } from './recorded.ts'
+import { recordedData, recordedText } from './recorded.ts'
 
 type Row = Record<string, unknown>
 
@@ -7,19 +7,19 @@ type Row = Record<string, unknown>
  * Returns a script that responds like the given node (pve1, pve2 or pve3) of the recorded cluster. All nodes reuse the
  * responses recorded on pve1.
  */
-export function pveNode(
+export function pveNodeScript(
   node: string,
-  changes: (asked: ReceivedRequest) => ScriptedResponse | undefined = () => undefined,
+  override: (request: ReceivedRequest) => ScriptedResponse | undefined = () => undefined,
 ) {
-  return (asked: ReceivedRequest): ScriptedResponse | undefined => changes(asked) ?? defaultResponse(node, asked)
+  return (request: ReceivedRequest): ScriptedResponse | undefined => override(request) ?? defaultResponse(node, request)
 }
 
 function defaultResponse(node: string, { method, path }: ReceivedRequest): ScriptedResponse | undefined {
   if (method !== 'GET') return undefined
-  const own = path.replace(`/nodes/${node}`, '/nodes/pve1')
-  switch (own) {
+  const recordedPath = path.replace(`/nodes/${node}`, '/nodes/pve1')
+  switch (recordedPath) {
     case '/cluster/status':
-      return { data: statusOf(node) }
+      return { data: buildClusterStatus(node) }
     case '/cluster/ceph/status':
       return { status: 500, reason: 'binary not installed: /usr/bin/ceph-mon', body: '{"data":null}' }
     case '/nodes/pve1/certificates/info':
@@ -29,19 +29,19 @@ function defaultResponse(node: string, { method, path }: ReceivedRequest): Scrip
     case '/nodes/pve1/apt/update':
       return { status: 403, reason: `Permission check failed (/nodes/${node}, Sys.Modify)`, body: '{"data":null}' }
   }
-  const config = /^\/nodes\/pve1\/(?:qemu|lxc)\/(\d+)\/config$/.exec(own)
-  if (config !== null) return { data: { ...(recorded('healthy/nodes_pve1_qemu_100_config') as Row), agent: '0' } }
-  const name = own.slice(1).replaceAll('/', '_')
+  const config = /^\/nodes\/pve1\/(?:qemu|lxc)\/(\d+)\/config$/.exec(recordedPath)
+  if (config !== null) return { data: { ...(recordedData('healthy/nodes_pve1_qemu_100_config') as Row), agent: '0' } }
+  const name = recordedPath.slice(1).replaceAll('/', '_')
   try {
-    return { data: recorded(`healthy/${name}`) }
+    return { data: recordedData(`healthy/${name}`) }
   } catch {
     return undefined
   }
 }
 
 /** Returns the recorded cluster status as `node` sees it, with the given changes applied. */
-export function statusOf(node: string, cluster: Row = {}, offline: readonly string[] = []): readonly Row[] {
-  return (recorded('healthy/cluster_status') as Row[]).map((row) => {
+export function buildClusterStatus(node: string, cluster: Row = {}, offline: readonly string[] = []): readonly Row[] {
+  return (recordedData('healthy/cluster_status') as Row[]).map((row) => {
     if (row.type === 'cluster') return { ...row, ...cluster }
     return { ...row, local: row.name === node ? 1 : 0, online: offline.includes(String(row.name)) ? 0 : 1 }
   })

@@ -2,7 +2,7 @@ import type { IncomingMessage, ServerResponse } from 'node:http'
 import { createServer, type Server } from 'node:https'
 import type { AddressInfo, Socket } from 'node:net'
 import { gzipSync } from 'node:zlib'
-import { violations } from './schema.ts'
+import { findSchemaViolations } from './schema.ts'
 
 export type ReceivedRequest = {
   readonly method: string
@@ -23,31 +23,31 @@ export type ScriptedResponse = {
   readonly body?: string
   readonly gzip?: boolean
   /** Closes the connection after this many bytes of the body. */
-  readonly cutAt?: number
+  readonly closeAfterBytes?: number
   /** Delays the response until this promise resolves. */
   readonly after?: Promise<unknown>
   /** Closes the connection without responding. */
-  readonly hangUp?: boolean
+  readonly disconnect?: boolean
 }
 
 /** Returns the response to a request, or undefined to respond as pveproxy does to an unknown call. */
-export type Script = (asked: ReceivedRequest) => ScriptedResponse | undefined
+export type ResponseScript = (received: ReceivedRequest) => ScriptedResponse | undefined
 
 /** A scripted Proxmox API server that records every request that violates the API schema. */
 export class PveServer {
   readonly asked: ReceivedRequest[] = []
   readonly violations: string[] = []
-  script: Script
+  script: ResponseScript
   #server: Server
   #connections = 0
-  readonly #open = new Set<Socket>()
+  readonly #openSockets = new Set<Socket>()
 
-  constructor(key: { readonly key: string; readonly cert: string }, script: Script) {
+  constructor(key: { readonly key: string; readonly cert: string }, script: ResponseScript) {
     this.script = script
     this.#server = createServer(key, (request, response) => void this.#serve(request, response))
     this.#server.on('connection', (socket: Socket) => {
-      this.#open.add(socket)
-      socket.on('close', () => this.#open.delete(socket))
+      this.#openSockets.add(socket)
+      socket.on('close', () => this.#openSockets.delete(socket))
       socket.on('error', () => {})
     })
     this.#server.on('secureConnection', (socket: Socket) => {
@@ -67,8 +67,8 @@ export class PveServer {
   }
 
   /** Returns the requests that were made for a path. */
-  askedFor(path: string): readonly ReceivedRequest[] {
-    return this.asked.filter((each) => each.path === path)
+  getRequestsForPath(path: string): readonly ReceivedRequest[] {
+    return this.asked.filter((request) => request.path === path)
   }
 
   start(port = 0): Promise<this> {
@@ -77,7 +77,7 @@ export class PveServer {
 
   /** Closes every connection, as happens when a node dies. */
   dropConnections(): void {
-    for (const socket of this.#open) socket.destroy()
+    for (const socket of this.#openSockets) socket.destroy()
   }
 
   close(): Promise<void> {
@@ -94,37 +94,37 @@ export class PveServer {
     const [target = '', query = ''] = (request.url ?? '').split('?')
     const raw = request.method !== 'GET' ? form : query
     if (/[; ]|=[^&]*=/.test(raw)) this.violations.push(`${raw} is not percent-encoded`)
-    const asked: ReceivedRequest = {
+    const received: ReceivedRequest = {
       method: request.method ?? '',
       path: target.replace(/^\/api2\/json/, ''),
       params: Object.fromEntries(new URLSearchParams(raw)),
       headers: request.headers,
       connection: (request.socket as unknown as { readonly number: number }).number,
     }
-    this.asked.push(asked)
-    this.violations.push(...violations(asked.method, asked.path, asked.params))
-    await reply(response, this.script(asked) ?? { status: 501, reason: 'Unknown method', data: null })
+    this.asked.push(received)
+    this.violations.push(...findSchemaViolations(received.method, received.path, received.params))
+    await reply(response, this.script(received) ?? { status: 501, reason: 'Unknown method', data: null })
   }
 }
 
-async function reply(response: ServerResponse, answer: ScriptedResponse): Promise<void> {
-  await answer.after
+async function reply(response: ServerResponse, scripted: ScriptedResponse): Promise<void> {
+  await scripted.after
   if (response.destroyed) return
-  if (answer.hangUp === true) {
+  if (scripted.disconnect === true) {
     response.socket?.destroy()
     return
   }
-  const text = answer.body ?? JSON.stringify({ data: answer.data })
-  const body = answer.gzip === true ? gzipSync(text) : Buffer.from(text)
-  response.writeHead(answer.status ?? 200, answer.reason ?? 'OK', {
+  const text = scripted.body ?? JSON.stringify({ data: scripted.data })
+  const body = scripted.gzip === true ? gzipSync(text) : Buffer.from(text)
+  response.writeHead(scripted.status ?? 200, scripted.reason ?? 'OK', {
     'content-type': 'application/json;charset=UTF-8',
     'content-length': body.length,
-    ...(answer.gzip === true ? { 'content-encoding': 'gzip' } : {}),
-    ...answer.headers,
+    ...(scripted.gzip === true ? { 'content-encoding': 'gzip' } : {}),
+    ...scripted.headers,
   })
-  if (answer.cutAt === undefined) {
+  if (scripted.closeAfterBytes === undefined) {
     response.end(body)
     return
   }
-  response.write(body.subarray(0, answer.cutAt), () => response.socket?.destroy())
+  response.write(body.subarray(0, scripted.closeAfterBytes), () => response.socket?.destroy())
 }

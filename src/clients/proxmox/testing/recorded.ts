@@ -1,21 +1,21 @@
 import { readFileSync } from 'node:fs'
 
-const folder = new URL('../../../../test/fixtures/pve/responses/', import.meta.url)
+const RESPONSES_DIR = new URL('../../../../test/fixtures/pve/responses/', import.meta.url)
 
 /** Returns a response that was recorded on a real cluster, by a file name such as `healthy/cluster_status`. */
 export function recordedText(name: string): string {
-  return readFileSync(new URL(`${name}.json`, folder), 'utf8')
+  return readFileSync(new URL(`${name}.json`, RESPONSES_DIR), 'utf8')
 }
 
 /** Returns the `data` field of a recorded response. */
-export function recorded(name: string): unknown {
+export function recordedData(name: string): unknown {
   return JSON.parse(recordedText(name)).data
 }
 
 /** Returns the HTTP status line of a recorded response. */
 export function recordedStatus(name: string): { readonly status: number; readonly reason: string } {
   const [, status, reason] = /^HTTP\/1\.1 (\d+) ([^\r\n]*)/.exec(
-    readFileSync(new URL(`${name}.headers`, folder), 'utf8'),
+    readFileSync(new URL(`${name}.headers`, RESPONSES_DIR), 'utf8'),
   ) as RegExpExecArray
   return { status: Number(status), reason: reason ?? '' }
 }

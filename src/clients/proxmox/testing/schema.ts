@@ -13,8 +13,8 @@ type Property = {
 type Method = { readonly parameters: { readonly properties?: Readonly<Record<string, Property>> } }
 type Schema = Readonly<Record<string, Readonly<Record<string, Method>>>>
 
-const file = new URL('../../../../test/fixtures/pve/api-9.2.json', import.meta.url)
-const schema: Schema = JSON.parse(readFileSync(file, 'utf8'))
+const SCHEMA_FILE = new URL('../../../../test/fixtures/pve/api-9.2.json', import.meta.url)
+const schema: Schema = JSON.parse(readFileSync(SCHEMA_FILE, 'utf8'))
 const FORMATS: Readonly<Record<string, RegExp>> = {
   'pve-node': /^[A-Za-z0-9](?:[A-Za-z0-9-]*[A-Za-z0-9])?$/,
   'pve-vmid': /^[1-9][0-9]{2,8}$/,
@@ -24,55 +24,57 @@ const FORMATS: Readonly<Record<string, RegExp>> = {
 /**
  * Validates a request against the API schema of Proxmox VE 9.2. `path` excludes `/api2/json`, and `params` are decoded.
  */
-export function violations(method: string, path: string, params: Readonly<Record<string, string>>): string[] {
+export function findSchemaViolations(method: string, path: string, params: Readonly<Record<string, string>>): string[] {
   const found = matchPathTemplate(path)
   const properties = found === undefined ? undefined : schema[found.path]?.[method]?.parameters
   if (found === undefined || properties === undefined) return [`${method} ${path} is not in the schema`]
   const declared = properties.properties ?? {}
-  const all = { ...params, ...found.values }
-  const wrong = Object.entries(all).flatMap(([name, value]) => {
+  const allParams = { ...params, ...found.values }
+  const errors = Object.entries(allParams).flatMap(([name, value]) => {
     const property = declared[name]
     if (property === undefined) return [`${method} ${found.path} has no parameter ${name}`]
-    return propertyViolations(property, value).map((why) => `${method} ${found.path}: ${name}=${value} ${why}`)
+    return findPropertyViolations(property, value).map(
+      (reason) => `${method} ${found.path}: ${name}=${value} ${reason}`,
+    )
   })
   const missing = Object.entries(declared)
-    .filter(([name, property]) => property.optional !== 1 && !(name in all))
+    .filter(([name, property]) => property.optional !== 1 && !(name in allParams))
     .map(([name]) => `${method} ${found.path} needs ${name}`)
-  return [...wrong, ...missing]
+  return [...errors, ...missing]
 }
 
 function matchPathTemplate(
   path: string,
 ): { readonly path: string; readonly values: Record<string, string> } | undefined {
   const parts = path.split('/')
-  const fits = Object.keys(schema).flatMap((candidate) => {
-    const wanted = candidate.split('/')
-    if (wanted.length !== parts.length) return []
+  const matches = Object.keys(schema).flatMap((candidate) => {
+    const templateParts = candidate.split('/')
+    if (templateParts.length !== parts.length) return []
     const values: Record<string, string> = {}
-    for (const [i, part] of wanted.entries()) {
-      const given = decodeURIComponent(parts[i] ?? '')
-      if (part.startsWith('{')) values[part.slice(1, -1)] = given
-      else if (part !== given) return []
+    for (const [i, part] of templateParts.entries()) {
+      const segment = decodeURIComponent(parts[i] ?? '')
+      if (part.startsWith('{')) values[part.slice(1, -1)] = segment
+      else if (part !== segment) return []
     }
     return [{ path: candidate, values }]
   })
-  return fits.sort((a, b) => Object.keys(a.values).length - Object.keys(b.values).length)[0]
+  return matches.sort((a, b) => Object.keys(a.values).length - Object.keys(b.values).length)[0]
 }
 
-function propertyViolations(property: Property, value: string): string[] {
-  const wrong: string[] = []
+function findPropertyViolations(property: Property, value: string): string[] {
+  const errors: string[] = []
   const { type, minimum, maximum, maxLength, pattern, format } = property
-  if (type === 'integer' && !/^-?\d+$/.test(value)) wrong.push('is not an integer')
-  if (type === 'boolean' && !/^[01]$/.test(value)) wrong.push('is not a boolean')
-  if (minimum !== undefined && Number(value) < minimum) wrong.push(`is below ${minimum}`)
-  if (maximum !== undefined && Number(value) > maximum) wrong.push(`is above ${maximum}`)
-  if (maxLength !== undefined && value.length > maxLength) wrong.push(`is longer than ${maxLength}`)
-  if (property.enum !== undefined && !property.enum.includes(value)) wrong.push('is none of the choices')
+  if (type === 'integer' && !/^-?\d+$/.test(value)) errors.push('is not an integer')
+  if (type === 'boolean' && !/^[01]$/.test(value)) errors.push('is not a boolean')
+  if (minimum !== undefined && Number(value) < minimum) errors.push(`is below ${minimum}`)
+  if (maximum !== undefined && Number(value) > maximum) errors.push(`is above ${maximum}`)
+  if (maxLength !== undefined && value.length > maxLength) errors.push(`is longer than ${maxLength}`)
+  if (property.enum !== undefined && !property.enum.includes(value)) errors.push('is none of the choices')
   // Perl patterns have flags at the start of a group, which JavaScript does not accept.
   if (pattern !== undefined && !new RegExp(`^(?:${pattern.replaceAll('(?^:', '(?:')})$`).test(value)) {
-    wrong.push('does not match the pattern')
+    errors.push('does not match the pattern')
   }
-  const form = format === undefined ? undefined : FORMATS[format]
-  if (form?.test(value) === false) wrong.push(`is not a ${format}`)
-  return wrong
+  const formatPattern = format === undefined ? undefined : FORMATS[format]
+  if (formatPattern?.test(value) === false) errors.push(`is not a ${format}`)
+  return errors
 }

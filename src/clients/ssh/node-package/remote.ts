@@ -1,11 +1,11 @@
+import { shellQuote } from '../../../core/escape.ts'
 import type { Result } from '../../../core/result.ts'
-import { shellWord } from '../../../core/visible.ts'
 import type { ShellFailure } from '../../../ports/node-shell.ts'
-import { runScript, unexpectedOutput } from '../run-script.ts'
+import { runScript, unexpectedOutputFailure } from '../run-script.ts'
 import type { SshSettings } from '../settings.ts'
-import { md5, PACKAGE } from './deb.ts'
+import { md5, NODE_PACKAGE_NAME } from './deb.ts'
 
-export const SETTINGS_FILE = `/etc/default/${PACKAGE}`
+export const NODE_SETTINGS_FILE = `/etc/default/${NODE_PACKAGE_NAME}`
 
 /** The state of the package on a node. */
 export type InstalledPackage = {
@@ -17,7 +17,7 @@ export type InstalledPackage = {
   /** The watchdog's address as the node sees it. */
   readonly client: string
   /** The MD5 sums of the installed files, keyed by path. */
-  readonly sums: ReadonlyMap<string, string>
+  readonly checksums: ReadonlyMap<string, string>
   /** The content of the settings file, which is empty if the file does not exist. */
   readonly settings: Buffer
 }
@@ -29,14 +29,14 @@ type ScriptOutputResult = Result<{ lines: readonly string[] }, ShellFailure>
 const INSPECT_TIMEOUT_MS = 120_000
 /** The timeout is long because pinning interface names rebuilds the initramfs of every kernel. */
 const CHANGE_TIMEOUT_MS = 900_000
-const OUTPUT_BEGIN_MARKER = `begin ${PACKAGE}`
-const OUTPUT_END_MARKER = `end ${PACKAGE}`
+const OUTPUT_BEGIN_MARKER = `begin ${NODE_PACKAGE_NAME}`
+const OUTPUT_END_MARKER = `end ${NODE_PACKAGE_NAME}`
 
-const INSPECT_SCRIPT = `dpkg-query -W -f 'state \${db:Status-Status}\\nversion \${Version}\\n' ${PACKAGE} 2>/dev/null || true
+const INSPECT_SCRIPT = `dpkg-query -W -f 'state \${db:Status-Status}\\nversion \${Version}\\n' ${NODE_PACKAGE_NAME} 2>/dev/null || true
 pveversion 2>/dev/null | sed -n 's,^pve-manager/\\([0-9]*\\).*,pve \\1,p'
 echo "client \${SSH_CONNECTION%% *}"
-echo "settings $(base64 -w 0 ${SETTINGS_FILE} 2>/dev/null)"
-dpkg-query -L ${PACKAGE} 2>/dev/null | xargs -r -d '\\n' md5sum 2>/dev/null | sed 's/^/sum /'`
+echo "settings $(base64 -w 0 ${NODE_SETTINGS_FILE} 2>/dev/null)"
+dpkg-query -L ${NODE_PACKAGE_NAME} 2>/dev/null | xargs -r -d '\\n' md5sum 2>/dev/null | sed 's/^/sum /'`
 
 /** Output goes to a file first, so that a lost connection does not stop dpkg halfway. */
 const CHANGE_PRELUDE = `trap '' HUP
@@ -61,26 +61,26 @@ export class RemotePackage {
     this.#node = node
   }
 
-  async look(): Promise<Result<InstalledPackage, ShellFailure>> {
-    const ran = await this.#run(INSPECT_SCRIPT, INSPECT_TIMEOUT_MS)
-    if (!ran.ok) return ran
-    const all = (key: string) =>
-      ran.lines.filter((line) => line.startsWith(`${key} `)).map((line) => line.slice(key.length + 1))
+  async inspect(): Promise<Result<InstalledPackage, ShellFailure>> {
+    const result = await this.#run(INSPECT_SCRIPT, INSPECT_TIMEOUT_MS)
+    if (!result.ok) return result
+    const getValues = (key: string) =>
+      result.lines.filter((line) => line.startsWith(`${key} `)).map((line) => line.slice(key.length + 1))
     return {
       ok: true,
-      state: all('state')[0] ?? 'not-installed',
-      version: all('version')[0] || undefined,
-      pve: Number(all('pve')[0]) || undefined,
-      client: all('client')[0] ?? '',
-      sums: new Map(all('sum').map((line) => [line.slice(34), line.slice(0, 32)])),
-      settings: Buffer.from(all('settings')[0] ?? '', 'base64'),
+      state: getValues('state')[0] ?? 'not-installed',
+      version: getValues('version')[0] || undefined,
+      pve: Number(getValues('pve')[0]) || undefined,
+      client: getValues('client')[0] ?? '',
+      checksums: new Map(getValues('sum').map((line) => [line.slice(34), line.slice(0, 32)])),
+      settings: Buffer.from(getValues('settings')[0] ?? '', 'base64'),
     }
   }
 
   async status(): Promise<Result<{ parts: readonly ComponentStatus[] }, ShellFailure>> {
-    const ran = await this.#run(`${PACKAGE} status 2>&1 || true`, INSPECT_TIMEOUT_MS)
-    if (!ran.ok) return ran
-    const parts = ran.lines.map((line) => {
+    const result = await this.#run(`${NODE_PACKAGE_NAME} status 2>&1 || true`, INSPECT_TIMEOUT_MS)
+    if (!result.ok) return result
+    const parts = result.lines.map((line) => {
       const [, level = 'warning', part = 'package', text = line] = /^(ok|off|warning) +(\S+) +(.*)$/.exec(line) ?? []
       return { level: level as ComponentStatus['level'], part, text }
     })
@@ -88,31 +88,32 @@ export class RemotePackage {
   }
 
   /**
-   * Installs `deb` if it is given, then writes and applies `settings`. `seen` is the state from which the diff was
+   * Installs `deb` if it is given, then writes and applies `settings`. `installed` is the state from which the diff was
    * computed.
    */
-  write(seen: InstalledPackage, settings: string, deb?: Buffer): Promise<ScriptOutputResult> {
-    const unchanged = `[ "$(cat ${SETTINGS_FILE} 2>/dev/null | md5sum)" = '${md5(seen.settings)}  -' ] ||
-  refuse '${SETTINGS_FILE} has changed since the diff was shown; run the command again'`
-    const store = `printf %s ${shellWord(settings)} >${SETTINGS_FILE}.new\nmv -f ${SETTINGS_FILE}.new ${SETTINGS_FILE}`
-    if (deb === undefined) return this.#runChangeSteps([unchanged, store, `step ${PACKAGE} apply`])
+  write(installed: InstalledPackage, settings: string, deb?: Buffer): Promise<ScriptOutputResult> {
+    const assertUnchanged = `[ "$(cat ${NODE_SETTINGS_FILE} 2>/dev/null | md5sum)" = '${md5(installed.settings)}  -' ] ||
+  refuse '${NODE_SETTINGS_FILE} has changed since the diff was shown; run the command again'`
+    const writeSettings = `printf %s ${shellQuote(settings)} >${NODE_SETTINGS_FILE}.new\nmv -f ${NODE_SETTINGS_FILE}.new ${NODE_SETTINGS_FILE}`
+    if (deb === undefined)
+      return this.#runChangeSteps([assertUnchanged, writeSettings, `step ${NODE_PACKAGE_NAME} apply`])
     return this.#runChangeSteps([
-      unchanged,
-      `echo ${deb.toString('base64')} | base64 -d >"$work/${PACKAGE}.deb"`,
+      assertUnchanged,
+      `echo ${deb.toString('base64')} | base64 -d >"$work/${NODE_PACKAGE_NAME}.deb"`,
       // The settings are written between unpacking and configuring, so that the package never runs with other settings.
-      `step dpkg --unpack "$work/${PACKAGE}.deb"`,
-      store,
-      `step dpkg --configure ${PACKAGE}`,
+      `step dpkg --unpack "$work/${NODE_PACKAGE_NAME}.deb"`,
+      writeSettings,
+      `step dpkg --configure ${NODE_PACKAGE_NAME}`,
     ])
   }
 
   remove(): Promise<ScriptOutputResult> {
-    return this.#runChangeSteps([`step dpkg --purge ${PACKAGE}`])
+    return this.#runChangeSteps([`step dpkg --purge ${NODE_PACKAGE_NAME}`])
   }
 
   async #runChangeSteps(steps: readonly string[]): Promise<ScriptOutputResult> {
-    const ran = await this.#run([CHANGE_PRELUDE, ...steps, 'cat "$work/log"'].join('\n'), CHANGE_TIMEOUT_MS)
-    return ran.ok ? { ok: true, lines: ran.lines.filter((line) => !DPKG_PROGRESS.test(line)) } : ran
+    const result = await this.#run([CHANGE_PRELUDE, ...steps, 'cat "$work/log"'].join('\n'), CHANGE_TIMEOUT_MS)
+    return result.ok ? { ok: true, lines: result.lines.filter((line) => !DPKG_PROGRESS.test(line)) } : result
   }
 
   /** Runs a script on the node. It is wrapped in braces so that the shell runs nothing unless all of it has arrived. */
@@ -128,10 +129,10 @@ ${body}
 echo '${OUTPUT_END_MARKER}'
 } </dev/null
 `
-    const ran = await runScript(this.#ssh, this.#node, script, { timeoutMs })
-    if (!ran.ok) return ran
-    const lines = ran.stdout.split('\n')
+    const result = await runScript(this.#ssh, this.#node, script, { timeoutMs })
+    if (!result.ok) return result
+    const lines = result.stdout.split('\n')
     const [begin, end] = [lines.indexOf(OUTPUT_BEGIN_MARKER), lines.lastIndexOf(OUTPUT_END_MARKER)]
-    return begin < 0 || end < 0 ? unexpectedOutput(this.#node) : { ok: true, lines: lines.slice(begin + 1, end) }
+    return begin < 0 || end < 0 ? unexpectedOutputFailure(this.#node) : { ok: true, lines: lines.slice(begin + 1, end) }
   }
 }

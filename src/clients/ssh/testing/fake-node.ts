@@ -83,8 +83,8 @@ export class FakeNode {
     return this
   }
 
-  clients(are: boolean): void {
-    if (are) mkdirSync(join(this.root, 'run/watchdog-mux.active'))
+  clients(connected: boolean): void {
+    if (connected) mkdirSync(join(this.root, 'run/watchdog-mux.active'))
     else rmSync(join(this.root, 'run/watchdog-mux.active'), { recursive: true, force: true })
   }
 

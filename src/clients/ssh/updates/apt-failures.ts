@@ -1,4 +1,4 @@
-import { listFirstFewNames, type ScriptReport } from './report.ts'
+import { formatShortNameList, type ScriptReport } from './report.ts'
 
 /** Explains why apt failed on `node` and how to fix it, based on its output (apt 2.6, dpkg 1.21, LC_ALL=C). */
 export function explainAptFailure(node: string, lines: readonly string[]): string {
@@ -7,17 +7,17 @@ export function explainAptFailure(node: string, lines: readonly string[]): strin
   if (/No space left on device|enough free space/.test(log)) {
     return `A disk on ${node} is full. Find it with 'df -h' and free some space.`
   }
-  const broken = [...log.matchAll(/^dpkg: error processing (?:package |archive \S*\/(?:\d+-)?)([^\s_]+)/gm)]
-  if (broken.length > 0) {
-    const names = listFirstFewNames([...new Set(broken.map(([, name = '']) => name))])
+  const dpkgErrors = [...log.matchAll(/^dpkg: error processing (?:package |archive \S*\/(?:\d+-)?)([^\s_]+)/gm)]
+  if (dpkgErrors.length > 0) {
+    const names = formatShortNameList([...new Set(dpkgErrors.map(([, name = '']) => name))])
     return `dpkg could not install ${names} on ${node}. Run 'apt-get --fix-broken install' there and fix what it reports.`
   }
-  const refusing = find(/^E: Failed to fetch \w+:\/\/([^/:\s]+)\S* 40[13]\b/m)
-  if (refusing === 'enterprise.proxmox.com') {
+  const denyingHost = find(/^E: Failed to fetch \w+:\/\/([^/:\s]+)\S* 40[13]\b/m)
+  if (denyingHost === 'enterprise.proxmox.com') {
     return `${node} uses a Proxmox enterprise repository without a valid subscription. Add a subscription, or switch to the no-subscription repository under Updates > Repositories.`
   }
-  if (refusing)
-    return `The repository at ${refusing} denied access to ${node}. Check the credentials or disable the repository.`
+  if (denyingHost)
+    return `The repository at ${denyingHost} denied access to ${node}. Check the credentials or disable the repository.`
   const name = find(/(?:Could not resolve|failure resolving|happened resolving) '([^':]+)/)
   if (name) return `${node} cannot resolve ${name}. Check its DNS settings and the name in its apt sources.`
   const mirror = find(/^E: Failed to fetch \w+:\/\/([^/\s]+).*(?:Connection failed|timed out|(?:not|to) connect)/m)
@@ -38,6 +38,6 @@ export function explainUnsafeUpgrade(node: string, report: ScriptReport): string
   if (hazards.some(([kind]) => kind === 'release')) {
     return `The apt sources of ${node} point to a new major release. Follow the Proxmox upgrade guide to upgrade it manually, or correct the sources.`
   }
-  const names = listFirstFewNames(hazards.map(([, name = '']) => name))
+  const names = formatShortNameList(hazards.map(([, name = '']) => name))
   return `The upgrade would remove ${names} from ${node}. Check that its Debian and Proxmox repositories are enabled and are for the same release.`
 }

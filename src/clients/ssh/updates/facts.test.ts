@@ -1,5 +1,5 @@
 import { expect, test } from 'vitest'
-import { readFacts } from './facts.ts'
+import { parseHostFacts } from './facts.ts'
 import { ScriptReport } from './report.ts'
 
 test('a client of a storage service counts as served, unless it is the host itself', () => {
@@ -12,7 +12,7 @@ test('a client of a storage service counts as served, unless it is the host itse
     'storage-client 192.0.2.1:2049 192.0.2.1:900',
     'storage-client [2001:db8::1]:2049 [2001:db8::1]:900',
   ]
-  expect(readFacts('pve1', new ScriptReport(lines.join('\n')))?.serves).toEqual([
+  expect(parseHostFacts('pve1', new ScriptReport(lines.join('\n')))?.servedStorages).toEqual([
     'NFS to 192.0.2.7',
     'SMB to 192.0.2.8',
     'iSCSI to 2001:db8::2',

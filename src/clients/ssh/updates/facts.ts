@@ -1,7 +1,7 @@
 import type { HostFacts, UpgradeUnit } from '../../../core/state/features/update-host.ts'
 import { explainAptFailure, explainUnsafeUpgrade } from './apt-failures.ts'
-import { hostProblems, systemdUnitState } from './problems.ts'
-import { listFirstFewNames, type ScriptReport } from './report.ts'
+import { findHostProblems, systemdUnitState } from './problems.ts'
+import { formatShortNameList, type ScriptReport } from './report.ts'
 
 const UPGRADE_STAGE_LABELS = new Map([
   ['wait', 'Waiting for another apt or dpkg process'],
@@ -12,10 +12,12 @@ const UPGRADE_STAGE_LABELS = new Map([
 ])
 
 /** Parses the output of `inspect`. Returns undefined if it is incomplete. */
-export function readFacts(node: string, report: ScriptReport): HostFacts | undefined {
+export function parseHostFacts(node: string, report: ScriptReport): HostFacts | undefined {
   const [bootId, runningKernel, nextKernel] = ['boot-id', 'running', 'next'].map((key) => report.one(key))
   if (!bootId || !runningKernel || !nextKernel) return undefined
-  const [loader, noOneShot, fallbackKernel] = ['loader', 'no-one-shot', 'fallback'].map((key) => report.one(key))
+  const [loader, oneShotUnsupportedReason, fallbackKernel] = ['loader', 'no-one-shot', 'fallback'].map((key) =>
+    report.one(key),
+  )
   return {
     bootId,
     boot: {
@@ -23,7 +25,7 @@ export function readFacts(node: string, report: ScriptReport): HostFacts | undef
       runningKernel,
       nextKernel,
       pinned: report.has('pinned'),
-      ...(noOneShot && { noOneShot }),
+      ...(oneShotUnsupportedReason && { oneShotUnsupportedReason }),
       ...(fallbackKernel && { fallbackKernel }),
     },
     rebootReasons: [
@@ -31,8 +33,8 @@ export function readFacts(node: string, report: ScriptReport): HostFacts | undef
       ...(report.all('exists').includes('/run/reboot-required') ? ['/run/reboot-required exists'] : []),
     ],
     packagesBusy: report.has('busy'),
-    servicesDown: servicesDown(report),
-    problems: hostProblems(node, report),
+    servicesDown: listDownServices(report),
+    problems: findHostProblems(node, report),
     ...readStorageRoles(report),
     ...(report.has('upgrade') && { upgrade: parseUpgradeStatus(node, report) }),
   }
@@ -46,28 +48,29 @@ const STORAGE_SERVICE_BY_PORT = new Map([
 ])
 
 /** Returns the storage that this host serves to other machines, and the server addresses of the remaining storage. */
-function readStorageRoles(report: ScriptReport): Pick<HostFacts, 'serves' | 'storageServers'> {
-  const own = new Set(report.all('own-address'))
+function readStorageRoles(report: ScriptReport): Pick<HostFacts, 'servedStorages' | 'storageServers'> {
+  const localAddresses = new Set(report.all('own-address'))
   const serves = new Set<string>()
   const servers: [string, string[]][] = []
   for (const line of report.all('storage-server')) {
     const [storage = '', ...addresses] = line.trim().split(/\s+/)
     // A loopback address does not count, because it means that each node serves the storage only to itself.
-    if (addresses.some((each) => own.has(each) && !/^(?:127\.|::1$)/.test(each))) serves.add(storage)
+    if (addresses.some((address) => localAddresses.has(address) && !/^(?:127\.|::1$)/.test(address)))
+      serves.add(storage)
     else servers.push([storage, [...new Set(addresses)]])
   }
   for (const line of report.all('storage-client')) {
     const [, port = '', client = ''] = /:(\d+) \[?(?:::ffff:)?(.+?)\]?(?:%\S+)?:\d+$/.exec(line) ?? []
     const service = STORAGE_SERVICE_BY_PORT.get(port)
-    if (service !== undefined && !own.has(client)) serves.add(`${service} to ${client}`)
+    if (service !== undefined && !localAddresses.has(client)) serves.add(`${service} to ${client}`)
   }
   return {
-    ...(serves.size > 0 && { serves: [...serves] }),
+    ...(serves.size > 0 && { servedStorages: [...serves] }),
     ...(servers.length > 0 && { storageServers: Object.fromEntries(servers) }),
   }
 }
 
-function servicesDown(report: ScriptReport): string[] {
+function listDownServices(report: ScriptReport): string[] {
   if (!report.has('unit')) return ['systemd']
   return [
     ...['pve-cluster', 'pvedaemon', 'pveproxy', 'pvestatd'],
@@ -92,7 +95,7 @@ function parseUpgradeStatus(node: string, report: ScriptReport): UpgradeUnit {
     }
     case 'done': {
       const files = report.all('changed-file')
-      const sentence = `The upgrade includes a new version of ${listFirstFewNames(files)}, which you had modified on ${node}. The version not in use is saved as .dpkg-dist (the package's version) or .dpkg-old (your version).`
+      const sentence = `The upgrade includes a new version of ${formatShortNameList(files)}, which you had modified on ${node}. The version not in use is saved as .dpkg-dist (the package's version) or .dpkg-old (your version).`
       return files.length === 0 ? { state } : { state, sentence }
     }
     case 'failed': {

@@ -1,19 +1,19 @@
 import { readFileSync } from 'node:fs'
 import { join } from 'node:path'
+import { shellQuote } from '../../../core/escape.ts'
 import type { Result } from '../../../core/result.ts'
 import type { HostAction } from '../../../core/state/features/update-host.ts'
-import { shellWord } from '../../../core/visible.ts'
 import type { ShellFailure } from '../../../ports/node-shell.ts'
 import type { WritableUpdater } from '../../../ports/write-access.ts'
-import { nodeFile } from '../node-files.ts'
-import { runScript, unexpectedOutput } from '../run-script.ts'
+import { readNodeFile } from '../node-files.ts'
+import { runScript, unexpectedOutputFailure } from '../run-script.ts'
 import type { SshSettings } from '../settings.ts'
 import { explainAptFailure } from './apt-failures.ts'
-import { readFacts } from './facts.ts'
+import { parseHostFacts } from './facts.ts'
 import { readPendingUpgrade } from './pending.ts'
 import { ScriptReport } from './report.ts'
 
-export type UpdaterParts = {
+export type HostUpdaterDeps = {
   /** The OpenSSH client, given as a path or as a name in PATH. */
   readonly program?: string
   readonly timeoutMs?: number
@@ -35,58 +35,60 @@ const SAFE_NAME_PATTERN = /^[A-Za-z0-9][\w.+~-]{0,199}$/
  * The shell functions in host-scripts/. They are read at load time, because updating the watchdog's own host may
  * replace the files.
  */
-export const HOST_FUNCTIONS = ['prelude', 'apt', 'upgrade', 'boot', 'proof', 'inspect']
+export const HOST_SHELL_FUNCTIONS = ['prelude', 'apt', 'upgrade', 'boot', 'proof', 'inspect']
   .map((name) => readFileSync(join(import.meta.dirname, 'host-scripts', `${name}.sh`), 'utf8'))
-  .concat(nodeFile('lib/next-kernel.sh'))
+  .concat(readNodeFile('lib/next-kernel.sh'))
   .join('\n')
 
 /** Updates nodes over SSH, with one connection for each call. Nothing has to be installed on them. */
-export function createHostUpdater(cluster: string, settings: SshSettings, parts: UpdaterParts = {}): WritableUpdater {
+export function createHostUpdater(cluster: string, settings: SshSettings, deps: HostUpdaterDeps = {}): WritableUpdater {
   async function call(
     node: string,
-    words: readonly string[],
-    limitMs: number,
+    argv: readonly string[],
+    defaultTimeoutMs: number,
     signal: AbortSignal | undefined,
   ): Promise<Result<{ report: ScriptReport }, ShellFailure>> {
-    const options = { program: parts.program, timeoutMs: parts.timeoutMs ?? limitMs, maxOutputBytes: MAX_OUTPUT_BYTES }
-    const ran = await runScript(settings, node, buildScript(words), { ...options, signal })
-    if (!ran.ok) return ran
-    const answer = /^--- begin\n(.*)^--- end$/ms.exec(ran.stdout)?.[1]
-    return answer === undefined ? unexpectedOutput(node) : { ok: true, report: new ScriptReport(answer) }
+    const options = {
+      program: deps.program,
+      timeoutMs: deps.timeoutMs ?? defaultTimeoutMs,
+      maxOutputBytes: MAX_OUTPUT_BYTES,
+    }
+    const result = await runScript(settings, node, buildScript(argv), { ...options, signal })
+    if (!result.ok) return result
+    const response = /^--- begin\n(.*)^--- end$/ms.exec(result.stdout)?.[1]
+    return response === undefined ? unexpectedOutputFailure(node) : { ok: true, report: new ScriptReport(response) }
   }
 
   return {
     cluster,
     async inspect(node, unit, signal) {
-      const answer =
-        invalidNameFailure(unit ? [unit] : []) ??
-        (await call(node, ['inspect', unit ?? ''], INSPECT_TIMEOUT_MS, signal))
-      if (!answer.ok) return { ...answer, mayHaveHappened: false }
-      const facts = readFacts(node, answer.report)
-      return facts === undefined ? unexpectedOutput(node) : { ok: true, facts }
+      const response =
+        validateNames(unit ? [unit] : []) ?? (await call(node, ['inspect', unit ?? ''], INSPECT_TIMEOUT_MS, signal))
+      if (!response.ok) return { ...response, mayHaveRun: false }
+      const facts = parseHostFacts(node, response.report)
+      return facts === undefined ? unexpectedOutputFailure(node) : { ok: true, facts }
     },
     async check(node, securityOnly, signal) {
-      const words = ['check', upgradeScope(securityOnly), formatSeconds(parts.refreshMs ?? MAX_REFRESH_MS)]
-      const answer = await call(node, words, CHECK_TIMEOUT_MS, signal)
-      if (!answer.ok) return { ...answer, mayHaveHappened: false }
-      if (!answer.report.has('failed')) return { ok: true, pending: readPendingUpgrade(node, answer.report) }
+      const argv = ['check', upgradeScope(securityOnly), formatSeconds(deps.refreshMs ?? MAX_REFRESH_MS)]
+      const response = await call(node, argv, CHECK_TIMEOUT_MS, signal)
+      if (!response.ok) return { ...response, mayHaveRun: false }
+      if (!response.report.has('failed')) return { ok: true, pending: readPendingUpgrade(node, response.report) }
       return {
         ok: false,
         code: 'failed',
-        sentence: explainAptFailure(node, answer.report.all('log')),
-        mayHaveHappened: false,
+        sentence: explainAptFailure(node, response.report.all('log')),
+        mayHaveRun: false,
       }
     },
     async act(node, action, signal) {
       const names = Object.values(action).filter((value) => typeof value === 'string')
-      const answer =
-        invalidNameFailure(names) ?? (await call(node, commandForAction(action), ACTION_TIMEOUT_MS, signal))
-      return answer.ok ? { ok: true } : answer
+      const response = validateNames(names) ?? (await call(node, buildActionCommand(action), ACTION_TIMEOUT_MS, signal))
+      return response.ok ? { ok: true } : response
     },
   }
 }
 
-function commandForAction(action: HostAction): readonly string[] {
+function buildActionCommand(action: HostAction): readonly string[] {
   switch (action.do) {
     // This only queues a command for the HA manager (PVE/CLI/ha_manager.pm, pve-ha-manager 5.2.0).
     case 'maintenance':
@@ -101,7 +103,7 @@ function commandForAction(action: HostAction): readonly string[] {
     case 'upgrade': {
       const { unit, securityOnly, changedFiles, deadlineMs } = action
       const upgrade = ['upgrade', unit, upgradeScope(securityOnly), changedFiles, formatSeconds(deadlineMs)]
-      return ['start_upgrade', unit, `${HOST_FUNCTIONS}\n${upgrade.map(shellWord).join(' ')}\n`]
+      return ['start_upgrade', unit, `${HOST_SHELL_FUNCTIONS}\n${upgrade.map(shellQuote).join(' ')}\n`]
     }
     case 'try-kernel':
       return ['try_kernel', action.kernel, action.fallback]
@@ -120,15 +122,15 @@ function commandForAction(action: HostAction): readonly string[] {
  * Builds the script that runs a command. The braces keep the shell from running a truncated script, and the markers
  * separate its output from login messages.
  */
-function buildScript(words: readonly string[]): string {
-  return `{\necho\necho '--- begin'\n${HOST_FUNCTIONS}\n${words.map(shellWord).join(' ')}\necho '--- end'\n} </dev/null\n`
+function buildScript(argv: readonly string[]): string {
+  return `{\necho\necho '--- begin'\n${HOST_SHELL_FUNCTIONS}\n${argv.map(shellQuote).join(' ')}\necho '--- end'\n} </dev/null\n`
 }
 
-function invalidNameFailure(names: readonly string[]): ShellFailure | undefined {
-  const bad = names.find((name) => !SAFE_NAME_PATTERN.test(name))
-  if (bad === undefined) return undefined
-  const sentence = `${JSON.stringify(bad)} is not a valid node, kernel or systemd unit name.`
-  return { ok: false, code: 'refused', sentence, mayHaveHappened: false }
+function validateNames(names: readonly string[]): ShellFailure | undefined {
+  const invalidName = names.find((name) => !SAFE_NAME_PATTERN.test(name))
+  if (invalidName === undefined) return undefined
+  const sentence = `${JSON.stringify(invalidName)} is not a valid node, kernel or systemd unit name.`
+  return { ok: false, code: 'refused', sentence, mayHaveRun: false }
 }
 
 function upgradeScope(securityOnly: boolean): string {

@@ -1,7 +1,7 @@
 import type { HostProblem, PendingUpgrade } from '../../../core/state/features/update-host.ts'
 import { explainUnsafeUpgrade } from './apt-failures.ts'
-import { spaceProblems } from './problems.ts'
-import { listFirstFewNames, type ScriptReport } from './report.ts'
+import { findDiskSpaceProblems } from './problems.ts'
+import { formatShortNameList, type ScriptReport } from './report.ts'
 
 /** The initramfs is built on the host, so apt does not include it in its size estimate. */
 const BOOT_MB_PER_KERNEL = 100
@@ -19,27 +19,27 @@ export function readPendingUpgrade(node: string, report: ScriptReport): PendingU
   })
   const kernels = packages.flatMap(({ name }) => KERNEL_PACKAGE.exec(name)?.[1] ?? [])
   const next = report.one('next') ?? ''
-  const booted = report.has('pinned') ? next : kernels.reduce(newerKernelRelease, next)
+  const bootKernel = report.has('pinned') ? next : kernels.reduce(newerKernelRelease, next)
   const neededMb = {
-    '/var/cache/apt': sizeMb(report, /Need to get ([\d.]+) (\w+)/),
-    '/usr': sizeMb(report, /([\d.]+) (\w+) of additional/),
+    '/var/cache/apt': parseSizeMb(report, /Need to get ([\d.]+) (\w+)/),
+    '/usr': parseSizeMb(report, /([\d.]+) (\w+) of additional/),
     '/boot': kernels.length * BOOT_MB_PER_KERNEL,
   }
   return {
     packages,
     rebootReasons: [
-      ...(booted === next ? [] : [`kernel ${booted}`]),
+      ...(bootKernel === next ? [] : [`kernel ${bootKernel}`]),
       ...report.all('reboot-for').map((name) => `new ${name}`),
     ],
     problems: [
-      ...packageRemovalProblems(node, report),
-      ...spaceProblems(node, report, neededMb),
-      ...interfaceRenameProblems(node, report, booted),
+      ...findPackageRemovalProblems(node, report),
+      ...findDiskSpaceProblems(node, report, neededMb),
+      ...findInterfaceRenameProblems(node, report, bootKernel),
     ],
   }
 }
 
-function packageRemovalProblems(node: string, report: ScriptReport): HostProblem[] {
+function findPackageRemovalProblems(node: string, report: ScriptReport): HostProblem[] {
   const hazard = explainUnsafeUpgrade(node, report)
   if (hazard) return [{ code: 'unsafe-upgrade', blocks: 'upgrade', sentence: hazard }]
   const names = [...report.rows('Remv'), ...report.rows('Purg')].map(([name = '']) => name)
@@ -48,24 +48,24 @@ function packageRemovalProblems(node: string, report: ScriptReport): HostProblem
     {
       code: 'removals',
       blocks: 'nothing',
-      sentence: `The upgrade will remove ${listFirstFewNames(names)} from ${node}.`,
+      sentence: `The upgrade will remove ${formatShortNameList(names)} from ${node}.`,
     },
   ]
 }
 
-function interfaceRenameProblems(node: string, report: ScriptReport, kernel: string): HostProblem[] {
+function findInterfaceRenameProblems(node: string, report: ScriptReport, kernel: string): HostProblem[] {
   const series = (release = '') => release.split('.', 2).join('.')
   if (!report.has('unpinned') || series(kernel) === series(report.one('running'))) return []
-  const sentence = `Kernel ${series(kernel)} may rename ${listFirstFewNames(report.all('unpinned'))} and leave ${node} without a network. Pin the names first, with pve-network-interface-pinning or a systemd .link file.`
+  const sentence = `Kernel ${series(kernel)} may rename ${formatShortNameList(report.all('unpinned'))} and leave ${node} without a network. Pin the names first, with pve-network-interface-pinning or a systemd .link file.`
   return [{ code: 'interface-names', blocks: 'nothing', sentence }]
 }
 
-function newerKernelRelease(one: string, other: string): string {
-  const sortable = (release: string) => release.replaceAll(/\d+/g, (digits) => digits.padStart(10, '0'))
-  return sortable(other) > sortable(one) ? other : one
+function newerKernelRelease(a: string, b: string): string {
+  const toSortKey = (release: string) => release.replaceAll(/\d+/g, (digits) => digits.padStart(10, '0'))
+  return toSortKey(b) > toSortKey(a) ? b : a
 }
 
-function sizeMb(report: ScriptReport, pattern: RegExp): number {
+function parseSizeMb(report: ScriptReport, pattern: RegExp): number {
   const [, amount = '0', unit = ''] = pattern.exec(report.all('size').join('\n')) ?? []
   return Number(amount) * (MB_PER_UNIT[unit] ?? 0)
 }

@@ -1,32 +1,32 @@
 import type { HostProblem } from '../../../core/state/features/update-host.ts'
-import { listFirstFewNames, type ScriptReport } from './report.ts'
+import { formatShortNameList, type ScriptReport } from './report.ts'
 
 /** The space that must stay free on each file system for dpkg's database and for logs. */
 const MIN_FREE_MB = 50
 
 /** Returns the problems that currently affect upgrading or rebooting a host. */
-export function hostProblems(node: string, report: ScriptReport): HostProblem[] {
+export function findHostProblems(node: string, report: ScriptReport): HostProblem[] {
   const found = HOST_PROBLEM_RULES.flatMap(({ code, blocks, explain }) => {
     const sentence = explain(node, report)
     return sentence === false ? [] : [{ code, blocks, sentence }]
   })
-  return [...spaceProblems(node, report, {}), ...found]
+  return [...findDiskSpaceProblems(node, report, {}), ...found]
 }
 
 /**
  * Reports the file systems that lack space. `neededMb` is keyed by directory, and directories on one file system add
  * up.
  */
-export function spaceProblems(
+export function findDiskSpaceProblems(
   node: string,
   report: ScriptReport,
   neededMb: Readonly<Record<string, number>>,
 ): HostProblem[] {
   return [...Map.groupBy(report.rows('space'), ([, , mount]) => mount)].flatMap(([mount, rows]) => {
-    const free = Math.floor((Number(rows[0]?.[1]) * 1024) / 1e6)
-    const needed = Math.ceil(rows.reduce((sum, [folder = '']) => sum + (neededMb[folder] ?? 0), MIN_FREE_MB))
-    if (free >= needed) return []
-    const sentence = `${node} has ${free} MB free on ${mount} and needs ${needed} MB. Free some space, for example with 'apt-get clean' or 'apt-get autoremove'.`
+    const freeMb = Math.floor((Number(rows[0]?.[1]) * 1024) / 1e6)
+    const requiredMb = Math.ceil(rows.reduce((sum, [folder = '']) => sum + (neededMb[folder] ?? 0), MIN_FREE_MB))
+    if (freeMb >= requiredMb) return []
+    const sentence = `${node} has ${freeMb} MB free on ${mount} and needs ${requiredMb} MB. Free some space, for example with 'apt-get clean' or 'apt-get autoremove'.`
     return [{ code: 'disk-full', blocks: 'upgrade', sentence }]
   })
 }
@@ -46,7 +46,7 @@ const HOST_PROBLEM_RULES: readonly HostProblemRule[] = [
     blocks: 'upgrade',
     explain: (node, report) =>
       report.has('unfinished') &&
-      `The installation of ${listFirstFewNames(report.all('unfinished'))} on ${node} is incomplete. Run 'dpkg --configure -a' there and fix what it reports.`,
+      `The installation of ${formatShortNameList(report.all('unfinished'))} on ${node} is incomplete. Run 'dpkg --configure -a' there and fix what it reports.`,
   },
   {
     code: 'unattended-upgrades',
@@ -69,14 +69,14 @@ const HOST_PROBLEM_RULES: readonly HostProblemRule[] = [
       report.has('no-initrd') &&
       `Kernel ${report.one('next')} on ${node} has no initramfs. Run 'update-initramfs -c -k ${report.one('next')}' there.`,
   },
-  { code: 'dkms', blocks: 'reboot', explain: explainDkms },
-  { code: 'networking', blocks: 'reboot', explain: explainNetworking },
+  { code: 'dkms', blocks: 'reboot', explain: explainDkmsProblem },
+  { code: 'networking', blocks: 'reboot', explain: explainNetworkingProblem },
   {
     code: 'held',
     blocks: 'nothing',
     explain: (node, report) =>
       report.has('held') &&
-      `${node} has ${listFirstFewNames(report.all('held'))} on hold. Held packages are not upgraded; 'apt-mark unhold' releases them.`,
+      `${node} has ${formatShortNameList(report.all('held'))} on hold. Held packages are not upgraded; 'apt-mark unhold' releases them.`,
   },
 ]
 
@@ -91,24 +91,26 @@ function hasUnattendedUpgrades(report: ScriptReport): boolean {
  * Explains missing DKMS modules. dkms 3 prints `NAME/VERSION, KERNEL, ARCH: installed`, and dkms 2 uses a comma instead
  * of the slash. dkms may exit with 0 after an error.
  */
-function explainDkms(node: string, report: ScriptReport): string | false {
+function explainDkmsProblem(node: string, report: ScriptReport): string | false {
   const lines = report.all('dkms')
   const next = report.one('next')
   if (lines.some((line) => line.startsWith('Error!'))) {
     return `'dkms status' fails on ${node}, so kernel ${next} may lack drivers. Run it there and fix what it reports.`
   }
-  const installedFor = (kernel: string | undefined) =>
+  const listInstalledModules = (kernel: string | undefined) =>
     lines
       .filter((line) => line.includes(`, ${kernel}, `) && line.includes(': installed'))
       .map((line) => line.replace(/[/,].*/, ''))
-  const missing = installedFor(report.one('running')).filter((name) => !installedFor(next).includes(name))
+  const missing = listInstalledModules(report.one('running')).filter(
+    (name) => !listInstalledModules(next).includes(name),
+  )
   return (
     missing.length > 0 &&
-    `DKMS has not built ${listFirstFewNames(missing)} for kernel ${next} on ${node}. Install that kernel's headers and run 'dkms autoinstall -k ${next}'.`
+    `DKMS has not built ${formatShortNameList(missing)} for kernel ${next} on ${node}. Install that kernel's headers and run 'dkms autoinstall -k ${next}'.`
   )
 }
 
-function explainNetworking(node: string, report: ScriptReport): string | false {
+function explainNetworkingProblem(node: string, report: ScriptReport): string | false {
   if (!report.has('unit')) return `systemd on ${node} is not responding. Check 'systemctl status' there.`
   if (!systemdUnitState(report, 'networking').enabled) {
     const isReplaced = ['systemd-networkd', 'NetworkManager'].some((name) => systemdUnitState(report, name).enabled)

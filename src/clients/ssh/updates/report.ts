@@ -1,4 +1,4 @@
-import { list } from '../../../core/phrase.ts'
+import { formatList } from '../../../core/format.ts'
 
 const MAX_LISTED_NAMES = 5
 
@@ -34,8 +34,8 @@ export class ScriptReport {
 }
 
 /** Formats a list of names for a sentence, and abbreviates it if it is long. */
-export function listFirstFewNames(names: readonly string[]): string {
-  return list(
+export function formatShortNameList(names: readonly string[]): string {
+  return formatList(
     names.length > MAX_LISTED_NAMES
       ? [...names.slice(0, MAX_LISTED_NAMES), `${names.length - MAX_LISTED_NAMES} more`]
       : names,

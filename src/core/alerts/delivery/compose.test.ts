@@ -1,6 +1,6 @@
 import { describe, expect, test } from 'vitest'
 import type { AlertEventKind, Incident, TimelineKind } from '../../alert-catalog/types.ts'
-import { composeAlertMessage, type NotifiedIncident, threadIdOf } from './compose.ts'
+import { buildThreadId, composeAlertMessage, type NotifiedIncident } from './compose.ts'
 
 const incident = (id: number, more: Partial<Incident> = {}): Incident => ({
   id,
@@ -144,9 +144,9 @@ describe('message composition', () => {
 
   test('the key and thread of a message contain only letters, digits and dashes', () => {
     const odd = incident(1, { fingerprint: 'a/b c:', startsMs: -5.5 })
-    expect(threadIdOf(odd)).toMatch(/^[0-9a-zA-Z-]+$/)
-    expect(threadIdOf(incident(1))).toBe(threadIdOf({ ...incident(9), fingerprint: 'f1' }))
-    expect(threadIdOf(incident(1))).not.toBe(threadIdOf(incident(1, { startsMs: 2_000 })))
+    expect(buildThreadId(odd)).toMatch(/^[0-9a-zA-Z-]+$/)
+    expect(buildThreadId(incident(1))).toBe(buildThreadId({ ...incident(9), fingerprint: 'f1' }))
+    expect(buildThreadId(incident(1))).not.toBe(buildThreadId(incident(1, { startsMs: 2_000 })))
     expect(message(shown(incident(1))).key).toMatch(/^[0-9a-zA-Z-]+$/)
   })
 })

@@ -1,6 +1,6 @@
 import type { AlertEventKind, Delivery, Incident, TimelineEntry, TimelineKind } from '../../alert-catalog/types.ts'
-import { durationText } from '../../phrase.ts'
-import { descriptionOf, highestSeverity, summaryOf } from '../incidents/incident.ts'
+import { formatDurationText } from '../../format.ts'
+import { getAlertDescription, getAlertSummary, highestSeverity } from '../incidents/incident.ts'
 import type { Message, MessageAlert } from '../message.ts'
 
 /** An incident in a message, together with the event that is being reported. */
@@ -34,23 +34,23 @@ const MAX_ALERTS_IN_TITLE = 2
 /** Builds the message for a delivery from the current state of its incidents. There must be at least one incident. */
 export function composeAlertMessage(
   delivery: Pick<Delivery, 'id' | 'createdMs' | 'digest'>,
-  shown: readonly NotifiedIncident[],
+  incidents: readonly NotifiedIncident[],
   { thread, late }: { readonly thread: string; readonly late: string | undefined },
   { sender, timeZone, runbookUrl, pageUrl }: SenderInfo,
 ): Message {
   const runbook = runbookUrl ?? (pageUrl === undefined ? undefined : `${pageUrl}/runbook`)
-  const alerts = shown.map((each) => ({
-    ...toMessageAlert(each, runbook),
-    pageUrl: alertPageUrl(each.incident, pageUrl),
+  const alerts = incidents.map((entry) => ({
+    ...toMessageAlert(entry, runbook),
+    pageUrl: alertPageUrl(entry.incident, pageUrl),
   }))
   const firing = alerts.filter(({ status }) => status === 'firing')
   return {
     key: `d-${delivery.id}-${Math.round(delivery.createdMs).toString(36)}`,
     thread,
     kind: delivery.digest ? 'digest' : 'alerts',
-    status: messageStatusOf(alerts),
+    status: computeMessageStatus(alerts),
     severity: highestSeverity((firing.length > 0 ? firing : alerts).map(({ severity }) => severity)),
-    title: messageTitleOf(alerts),
+    title: formatMessageTitle(alerts),
     alerts,
     late,
     createdMs: delivery.createdMs,
@@ -70,17 +70,17 @@ export type ProblemContent = Pick<MessageAlert, 'status' | 'severity' | 'startsM
 
 /**
  * Builds the message about a problem. The message is structured like a single alert, and links to the page and the
- * runbook of the incident `lead`.
+ * runbook of the incident `leadIncident`.
  */
 export function composeProblemMessage(
   delivery: Pick<Delivery, 'id' | 'createdMs'>,
-  lead: Incident,
+  leadIncident: Incident,
   { title, lines, thread, late, isReminder, nowMs, ...content }: ProblemContent,
   sender: SenderInfo,
 ): Message {
   const { status, severity, planned, startsMs, endsMs, acknowledgedBy } = content
-  const shown = { incident: lead, event: 'firing', story: [], folded: 0 } as const
-  const message = composeAlertMessage({ ...delivery, digest: false }, [shown], { thread, late }, sender)
+  const entry = { incident: leadIncident, event: 'firing', story: [], folded: 0 } as const
+  const message = composeAlertMessage({ ...delivery, digest: false }, [entry], { thread, late }, sender)
   const alerts = message.alerts.map(
     (alert): MessageAlert => ({
       ...alert,
@@ -89,7 +89,7 @@ export function composeProblemMessage(
       summary: title,
       description: lines.join(' '),
       problem: { lines, asOfMs: nowMs },
-      labels: { alertname: lead.labels.alertname ?? '' },
+      labels: { alertname: leadIncident.labels.alertname ?? '' },
       runbookUrl: status === 'firing' && !planned ? alert.runbookUrl : undefined,
     }),
   )
@@ -97,14 +97,14 @@ export function composeProblemMessage(
 }
 
 /** Returns the thread ID that all messages about an incident share. */
-export function threadIdOf({ fingerprint, startsMs }: Pick<Incident, 'fingerprint' | 'startsMs'>): string {
+export function buildThreadId({ fingerprint, startsMs }: Pick<Incident, 'fingerprint' | 'startsMs'>): string {
   return `i-${fingerprint.replace(/[^0-9a-zA-Z]/g, '-')}-${Math.abs(Math.round(startsMs)).toString(36)}`
 }
 
 /** An alert that could not be stored has no ID and no detail page, so its link points to the overview. */
-function alertPageUrl({ id }: Incident, base: string | undefined): string | undefined {
-  if (base === undefined) return undefined
-  return id > 0 ? `${base}/#/alerts/${id}` : `${base}/`
+function alertPageUrl({ id }: Incident, baseUrl: string | undefined): string | undefined {
+  if (baseUrl === undefined) return undefined
+  return id > 0 ? `${baseUrl}/#/alerts/${id}` : `${baseUrl}/`
 }
 
 /** The relative path of the runbook for built-in alerts. */
@@ -112,20 +112,20 @@ export const BUILT_IN_RUNBOOK_PATH = 'docs/runbook.md'
 
 function toMessageAlert(
   { incident, event, story, folded, state, problem }: NotifiedIncident,
-  base: string | undefined,
+  baseUrl: string | undefined,
 ): MessageAlert {
   const { labels, annotations, link, acknowledged, endsMs } = incident
-  const given = annotations.runbook_url ?? annotations.runbook
-  const own = base !== undefined && given?.startsWith(BUILT_IN_RUNBOOK_PATH) === true
-  const runbookUrl = own ? `${base}${given.slice(BUILT_IN_RUNBOOK_PATH.length)}` : given
+  const annotatedUrl = annotations.runbook_url ?? annotations.runbook
+  const isBuiltIn = baseUrl !== undefined && annotatedUrl?.startsWith(BUILT_IN_RUNBOOK_PATH) === true
+  const runbookUrl = isBuiltIn ? `${baseUrl}${annotatedUrl.slice(BUILT_IN_RUNBOOK_PATH.length)}` : annotatedUrl
   return {
     incident: incident.id,
     fingerprint: incident.fingerprint,
     event: incident.status === 'resolved' ? 'resolved' : event,
     status: incident.status,
     severity: incident.severity,
-    summary: summaryOf(incident),
-    description: descriptionOf(incident),
+    summary: getAlertSummary(incident),
+    description: getAlertDescription(incident),
     labels,
     annotations,
     startsMs: incident.startsMs,
@@ -143,22 +143,22 @@ function toMessageAlert(
   }
 }
 
-function messageStatusOf(alerts: readonly MessageAlert[]): Message['status'] {
+function computeMessageStatus(alerts: readonly MessageAlert[]): Message['status'] {
   if (alerts.some(({ status }) => status === 'firing')) return 'firing'
   return alerts.some(({ status }) => status === 'resolved') ? 'resolved' : 'notice'
 }
 
 /** Returns a title such as `pve3 is down` or `5 alerts (2 resolved): pve3 is down, pve4 is down and 3 more`. */
-function messageTitleOf(alerts: readonly MessageAlert[]): string {
-  const [only, ...others] = alerts
-  if (only === undefined) return 'nothing'
-  if (others.length === 0) return only.summary
-  const resolved = alerts.filter(({ status }) => status === 'resolved').length
-  const ended = resolved > 0 && resolved < alerts.length ? ` (${resolved} resolved)` : ''
-  const named = alerts.slice(0, MAX_ALERTS_IN_TITLE).map(({ summary }) => summary)
-  const more = alerts.length - named.length
-  const list = more === 0 ? named.join(' and ') : `${named.join(', ')} and ${more} more`
-  return `${alerts.length} alerts${ended}: ${list}`
+function formatMessageTitle(alerts: readonly MessageAlert[]): string {
+  const [first, ...others] = alerts
+  if (first === undefined) return 'nothing'
+  if (others.length === 0) return first.summary
+  const resolvedCount = alerts.filter(({ status }) => status === 'resolved').length
+  const resolvedSuffix = resolvedCount > 0 && resolvedCount < alerts.length ? ` (${resolvedCount} resolved)` : ''
+  const summaries = alerts.slice(0, MAX_ALERTS_IN_TITLE).map(({ summary }) => summary)
+  const omittedCount = alerts.length - summaries.length
+  const list = omittedCount === 0 ? summaries.join(' and ') : `${summaries.join(', ')} and ${omittedCount} more`
+  return `${alerts.length} alerts${resolvedSuffix}: ${list}`
 }
 
 const LATE_DELIVERY_MS = 300_000
@@ -170,8 +170,8 @@ export function describeDeliveryDelay(
 ): string | undefined {
   const lateMs = nowMs - createdMs
   if (lateMs < LATE_DELIVERY_MS) return undefined
-  const why = lastError?.sentence.replace(/\.$/, '') ?? 'it was waiting in the queue'
-  return `Delivered ${durationText(Math.round(lateMs / 60_000) * 60_000)} late: ${why}.`
+  const reason = lastError?.sentence.replace(/\.$/, '') ?? 'it was waiting in the queue'
+  return `Delivered ${formatDurationText(Math.round(lateMs / 60_000) * 60_000)} late: ${reason}.`
 }
 
 const TEST_MESSAGE_TITLES = {

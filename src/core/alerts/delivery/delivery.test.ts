@@ -5,14 +5,14 @@ import { describeDeliveryDelay } from './compose.ts'
 import {
   canDeliverAsEdit,
   chunkEventsByIncident,
-  deliveryPriorityOf,
+  computeDeliveryPriority,
   findMessageToEdit,
   hasOnlyUpdateEvents,
-  incidentsOf,
-  isWorthNotifying,
+  isEventRelevant,
+  listIncidentIds,
   mostImportantEvents,
 } from './events.ts'
-import { fullBucket, takeToken, untilNextTokenMs } from './rate.ts'
+import { createFullBucket, msUntilNextToken, takeToken } from './rate-limit.ts'
 
 const event = (incident: number, kind: AlertEventKind): AlertEvent => ({
   incident,
@@ -23,7 +23,7 @@ const event = (incident: number, kind: AlertEventKind): AlertEvent => ({
 
 test('firing alerts are sent first by severity, then resolutions, then digests, then updates', () => {
   const of = (kind: AlertEventKind, severity: 'info' | 'warning' | 'critical' | 'emergency', digest = false) =>
-    deliveryPriorityOf([{ kind, severity }], digest)
+    computeDeliveryPriority([{ kind, severity }], digest)
   const order = [
     of('firing', 'emergency'),
     of('escalated', 'critical'),
@@ -37,7 +37,7 @@ test('firing alerts are sent first by severity, then resolutions, then digests, 
   expect(order).toEqual([...order].sort((a, b) => a - b))
   expect(new Set(order).size).toBe(order.length)
   expect(
-    deliveryPriorityOf(
+    computeDeliveryPriority(
       [
         { kind: 'resolved', severity: 'critical' },
         { kind: 'firing', severity: 'warning' },
@@ -57,7 +57,7 @@ describe('chunks', () => {
         const given = pairs.map(([incident, kind]) => event(incident, kind))
         const chunks = chunkEventsByIncident(given, max)
         expect(chunks.flat().sort(byKey)).toEqual([...given].sort(byKey))
-        const incidents = chunks.map((chunk) => incidentsOf(chunk))
+        const incidents = chunks.map((chunk) => listIncidentIds(chunk))
         for (const ids of incidents) expect(ids.length).toBeLessThanOrEqual(max)
         expect(new Set(incidents.flat()).size).toBe(incidents.flat().length)
       }),
@@ -87,7 +87,7 @@ describe('event selection', () => {
   ])(
     'whether a %s event is sent for a %s incident (resolution sent: %s) is %s',
     (kind, status, endIsSent, expected) => {
-      expect(isWorthNotifying(event(1, kind), { status } as Incident, endIsSent)).toBe(expected)
+      expect(isEventRelevant(event(1, kind), { status } as Incident, endIsSent)).toBe(expected)
     },
   )
 })
@@ -134,26 +134,26 @@ describe('channel rate limits', () => {
   const rate = { burst: 3, refillMs: 1_000 }
 
   test('the rate limit allows a burst and then one message at a time', () => {
-    let bucket = fullBucket(rate, 0)
+    let bucket = createFullBucket(rate, 0)
     for (let count = 0; count < 3; count += 1) {
-      expect(untilNextTokenMs(bucket, rate, 0)).toBe(0)
+      expect(msUntilNextToken(bucket, rate, 0)).toBe(0)
       bucket = takeToken(bucket, rate, 0)
     }
-    expect(untilNextTokenMs(bucket, rate, 0)).toBe(1_000)
-    expect(untilNextTokenMs(bucket, rate, 400)).toBe(600)
-    expect(untilNextTokenMs(bucket, rate, 1_000)).toBe(0)
-    expect(untilNextTokenMs(bucket, rate, 60_000)).toBe(0)
+    expect(msUntilNextToken(bucket, rate, 0)).toBe(1_000)
+    expect(msUntilNextToken(bucket, rate, 400)).toBe(600)
+    expect(msUntilNextToken(bucket, rate, 1_000)).toBe(0)
+    expect(msUntilNextToken(bucket, rate, 60_000)).toBe(0)
   })
 
   test('the rate limit is never exceeded, whatever the timing of the requests', () => {
     fc.assert(
       fc.property(fc.array(fc.nat(3_000), { maxLength: 100 }), (steps) => {
-        let bucket = fullBucket(rate, 0)
+        let bucket = createFullBucket(rate, 0)
         let nowMs = 0
         let sent = 0
         for (const step of steps) {
           nowMs += step
-          if (untilNextTokenMs(bucket, rate, nowMs) > 0) continue
+          if (msUntilNextToken(bucket, rate, nowMs) > 0) continue
           bucket = takeToken(bucket, rate, nowMs)
           sent += 1
         }
@@ -163,6 +163,6 @@ describe('channel rate limits', () => {
   })
 
   test('an invalid rate limit allows one message at a time', () => {
-    expect(untilNextTokenMs(fullBucket({ burst: 0, refillMs: 0 }, 0), { burst: 0, refillMs: 0 }, 0)).toBe(0)
+    expect(msUntilNextToken(createFullBucket({ burst: 0, refillMs: 0 }, 0), { burst: 0, refillMs: 0 }, 0)).toBe(0)
   })
 })

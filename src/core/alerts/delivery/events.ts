@@ -14,15 +14,18 @@ const KINDS_BY_IMPORTANCE: readonly AlertEventKind[] = [
 export function mostImportantEvents(events: readonly AlertEvent[]): readonly AlertEvent[] {
   const found = new Map<number, AlertEvent>()
   for (const event of events) {
-    const known = found.get(event.incident)
-    if (known === undefined || KINDS_BY_IMPORTANCE.indexOf(event.kind) > KINDS_BY_IMPORTANCE.indexOf(known.kind)) {
+    const previous = found.get(event.incident)
+    if (
+      previous === undefined ||
+      KINDS_BY_IMPORTANCE.indexOf(event.kind) > KINDS_BY_IMPORTANCE.indexOf(previous.kind)
+    ) {
       found.set(event.incident, event)
     }
   }
   return [...found.values()]
 }
 
-export function incidentsOf(events: readonly AlertEvent[]): readonly number[] {
+export function listIncidentIds(events: readonly AlertEvent[]): readonly number[] {
   return [...new Set(events.map(({ incident }) => incident))]
 }
 
@@ -30,10 +33,10 @@ export function incidentsOf(events: readonly AlertEvent[]): readonly number[] {
  * Reports whether an event is still relevant. A reminder is obsolete once the incident has resolved, and a firing event
  * is obsolete once the resolution has been sent.
  */
-export function isWorthNotifying(event: AlertEvent, incident: Incident, endIsSent: boolean): boolean {
+export function isEventRelevant(event: AlertEvent, incident: Incident, isResolutionSent: boolean): boolean {
   if (incident.status !== 'resolved' || event.kind === 'resolved') return true
   if (event.kind === 'reminder') return false
-  return event.kind === 'update' || !endIsSent
+  return event.kind === 'update' || !isResolutionSent
 }
 
 /** The maximum number of alerts per message. Larger groups are split. */
@@ -44,15 +47,15 @@ export function chunkEventsByIncident(
   events: readonly AlertEvent[],
   max = MAX_ALERTS_PER_MESSAGE,
 ): readonly (readonly AlertEvent[])[] {
-  const incidents = incidentsOf(events)
-  const place = new Map(incidents.map((incident, index) => [incident, Math.floor(index / max)]))
+  const incidents = listIncidentIds(events)
+  const chunkIndexes = new Map(incidents.map((incident, index) => [incident, Math.floor(index / max)]))
   const chunks: AlertEvent[][] = []
   for (const event of events) {
-    const at = place.get(event.incident) ?? 0
-    let chunk = chunks[at]
+    const index = chunkIndexes.get(event.incident) ?? 0
+    let chunk = chunks[index]
     if (chunk === undefined) {
       chunk = []
-      chunks[at] = chunk
+      chunks[index] = chunk
     }
     chunk.push(event)
   }
@@ -72,12 +75,12 @@ const UPDATE_PRIORITY = 70
 /** Deliveries with this priority or a more urgent one are attempted immediately, even if the channel is backing off. */
 export const URGENT_PRIORITY = FIRING_PRIORITY.critical
 
-export function deliveryPriorityOf(
-  shown: readonly { readonly kind: AlertEventKind; readonly severity: AlertSeverity }[],
+export function computeDeliveryPriority(
+  events: readonly { readonly kind: AlertEventKind; readonly severity: AlertSeverity }[],
   digest: boolean,
 ): number {
   if (digest) return DIGEST_PRIORITY
-  return shown.reduce((lowest, { kind, severity }) => Math.min(lowest, eventPriority(kind, severity)), UPDATE_PRIORITY)
+  return events.reduce((lowest, { kind, severity }) => Math.min(lowest, eventPriority(kind, severity)), UPDATE_PRIORITY)
 }
 
 function eventPriority(kind: AlertEventKind, severity: AlertSeverity): number {
@@ -101,12 +104,12 @@ export function hasOnlyUpdateEvents(events: readonly AlertEvent[]): boolean {
  */
 export function findMessageToEdit(
   events: readonly AlertEvent[],
-  shownBy: (incident: number) => { readonly ref: string; readonly incidents: readonly number[] } | undefined,
+  findSentMessage: (incident: number) => { readonly ref: string; readonly incidents: readonly number[] } | undefined,
 ): string | undefined {
-  const incidents = incidentsOf(events)
+  const incidents = listIncidentIds(events)
   const [first] = incidents
-  const shown = first === undefined ? undefined : shownBy(first)
-  if (shown === undefined || shown.incidents.length !== incidents.length) return undefined
-  const all = new Set(shown.incidents)
-  return incidents.every((incident) => all.has(incident)) ? shown.ref : undefined
+  const message = first === undefined ? undefined : findSentMessage(first)
+  if (message === undefined || message.incidents.length !== incidents.length) return undefined
+  const messageIncidents = new Set(message.incidents)
+  return incidents.every((incident) => messageIncidents.has(incident)) ? message.ref : undefined
 }

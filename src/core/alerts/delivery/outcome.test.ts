@@ -1,7 +1,7 @@
 import fc from 'fast-check'
 import { describe, expect, test } from 'vitest'
 import type { Delivery } from '../../alert-catalog/types.ts'
-import { type AttemptResult, applyAttempt, MAX_WAIT_MS, retryBackoffMs } from './outcome.ts'
+import { type AttemptResult, applyAttempt, MAX_DELIVERY_WAIT_MS, retryBackoffMs } from './outcome.ts'
 
 const NOW = 1_000_000
 const delivery = (more: Partial<Delivery> = {}): Delivery => ({
@@ -25,7 +25,7 @@ const failed = (more: Partial<Extract<AttemptResult, { ok: false }>> = {}): Atte
   ok: false,
   code: 'server-error',
   sentence: 'it answered 500',
-  advice: 'later',
+  retryAdvice: 'later',
   ...more,
 })
 const afterOne = (tried: AttemptResult, of = delivery(), failures = 0) =>
@@ -61,20 +61,20 @@ describe('delivery attempts', () => {
   })
 
   test('a message whose formatting is rejected is retried once as plain text', () => {
-    const once = afterOne(failed({ code: 'rejected', advice: 'plain' }))
+    const once = afterOne(failed({ code: 'rejected', retryAdvice: 'plain' }))
     expect(once).toMatchObject({ delivery: { state: 'queued', plain: true, dueMs: NOW }, pauseMs: 0 })
-    expect(afterOne(failed({ advice: 'plain' }), once.delivery).delivery.state).toBe('dead')
+    expect(afterOne(failed({ retryAdvice: 'plain' }), once.delivery).delivery.state).toBe('dead')
   })
 
   test('a permanently rejected delivery becomes a dead letter', () => {
-    expect(afterOne(failed({ code: 'not-found', advice: 'never' }))).toMatchObject({
+    expect(afterOne(failed({ code: 'not-found', retryAdvice: 'never' }))).toMatchObject({
       delivery: { state: 'dead', lastError: { code: 'not-found' } },
       pauseMs: 0,
     })
   })
 
   test('an edit of a deleted message is sent as a new message at once, and backs off if that repeats', () => {
-    const anew = failed({ advice: 'anew' })
+    const anew = failed({ retryAdvice: 'anew' })
     expect(afterOne(anew, delivery({ progress: '1', frozen: 'x' }))).toEqual({
       delivery: expect.not.objectContaining({ progress: '1' }),
       failures: 1,
@@ -112,7 +112,7 @@ describe('delivery attempts', () => {
         ok: fc.constant(false as const),
         code: fc.string(),
         sentence: fc.string(),
-        advice: fc.constantFrom('later', 'plain', 'anew', 'never'),
+        retryAdvice: fc.constantFrom('later', 'plain', 'anew', 'never'),
         retryAfterMs: fc.option(fc.double({ min: 0, max: 1e15, noNaN: true }), { nil: undefined }),
         progress: fc.option(fc.string(), { nil: undefined }),
       }),
@@ -122,8 +122,8 @@ describe('delivery attempts', () => {
         const { delivery: next, pauseMs } = afterOne(outcome as AttemptResult, delivery({ plain, attempts }), failures)
         expect(['delivered', 'queued', 'dead']).toContain(next.state)
         if (next.state === 'dead') expect(next.lastError).toBeDefined()
-        expect(pauseMs).toBeLessThanOrEqual(MAX_WAIT_MS)
-        expect(next.dueMs).toBeLessThanOrEqual(NOW + MAX_WAIT_MS + 15_000)
+        expect(pauseMs).toBeLessThanOrEqual(MAX_DELIVERY_WAIT_MS)
+        expect(next.dueMs).toBeLessThanOrEqual(NOW + MAX_DELIVERY_WAIT_MS + 15_000)
       }),
     )
   })

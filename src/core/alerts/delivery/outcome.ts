@@ -6,7 +6,7 @@ export type AttemptResult = Result<
   { rest?: string },
   Failure<{
     code: string
-    advice: 'later' | 'plain' | 'anew' | 'never'
+    retryAdvice: 'later' | 'plain' | 'anew' | 'never'
     retryAfterMs?: number
     progress?: string
   }>
@@ -39,34 +39,34 @@ const YIELD_EVERY_ATTEMPTS = 3
 const YIELD_DELAY_MS = 15_000
 
 /** Applies the result of an attempt to a delivery. `delivery.attempts` must already include this attempt. */
-export function applyAttempt(delivery: Delivery, tried: AttemptResult, context: AttemptContext): AttemptOutcome {
+export function applyAttempt(delivery: Delivery, result: AttemptResult, context: AttemptContext): AttemptOutcome {
   const { nowMs } = context
-  if (tried.ok) {
-    if (isPartialRetry(delivery) && tried.rest !== undefined)
-      return { ...retryRemainingRecipients(delivery, tried.rest, context), failures: 0 }
+  if (result.ok) {
+    if (isPartialRetry(delivery) && result.rest !== undefined)
+      return { ...retryRemainingRecipients(delivery, result.rest, context), failures: 0 }
     return { delivery: { ...delivery, state: 'delivered', deliveredMs: nowMs }, failures: 0, pauseMs: 0, asked: false }
   }
-  const { code, sentence, advice } = tried
+  const { code, sentence, retryAdvice } = result
   const lastError = { code, sentence }
-  if (advice === 'never' || (advice === 'plain' && delivery.plain)) {
+  if (retryAdvice === 'never' || (retryAdvice === 'plain' && delivery.plain)) {
     return { delivery: { ...delivery, state: 'dead', lastError }, failures: 0, pauseMs: 0, asked: false }
   }
-  const queued = withProgress({ ...delivery, state: 'queued', dueMs: nowMs, lastError }, tried.progress, context.sent)
-  if (advice === 'plain') {
+  const queued = withProgress({ ...delivery, state: 'queued', dueMs: nowMs, lastError }, result.progress, context.sent)
+  if (retryAdvice === 'plain') {
     return { delivery: { ...queued, plain: true }, failures: 0, pauseMs: 0, asked: false }
   }
   // If more parts of the message were delivered, the channel works, so its failure count starts over.
-  const further = tried.progress !== undefined && tried.progress !== delivery.progress
-  const failures = further ? 1 : context.failures + 1
-  if (advice === 'anew')
+  const madeProgress = result.progress !== undefined && result.progress !== delivery.progress
+  const failures = madeProgress ? 1 : context.failures + 1
+  if (retryAdvice === 'anew')
     return { delivery: withoutProgress(queued), failures, pauseMs: resendDelayMs(context), asked: false }
-  const pauseMs = retryBackoffMs(failures, context.random, tried.retryAfterMs)
-  const asideMs = delivery.attempts % YIELD_EVERY_ATTEMPTS === 0 ? YIELD_DELAY_MS : 0
+  const pauseMs = retryBackoffMs(failures, context.random, result.retryAfterMs)
+  const yieldMs = delivery.attempts % YIELD_EVERY_ATTEMPTS === 0 ? YIELD_DELAY_MS : 0
   return {
-    delivery: { ...queued, dueMs: nowMs + pauseMs + asideMs },
+    delivery: { ...queued, dueMs: nowMs + pauseMs + yieldMs },
     failures,
     pauseMs,
-    asked: tried.retryAfterMs !== undefined,
+    asked: result.retryAfterMs !== undefined,
   }
 }
 
@@ -94,13 +94,13 @@ function resendDelayMs({ failures, random }: AttemptContext): number {
 }
 
 /** Stores the progress and text of a partly sent message, so that the remaining parts match those already sent. */
-export function withProgress(delivery: Delivery, progress: string | undefined, sent: string): Delivery {
-  return progress === undefined ? delivery : { ...delivery, progress, frozen: delivery.frozen ?? sent }
+export function withProgress(delivery: Delivery, progress: string | undefined, sentText: string): Delivery {
+  return progress === undefined ? delivery : { ...delivery, progress, frozen: delivery.frozen ?? sentText }
 }
 
 export function withoutProgress(delivery: Delivery): Delivery {
-  const { progress: _, frozen: __, ...whole } = delivery
-  return whole
+  const { progress: _, frozen: __, ...rest } = delivery
+  return rest
 }
 
 /** Marks the delivery as a dead letter, with `sentence` as the reason. */
@@ -131,4 +131,4 @@ export function retryBackoffMs(failures: number, random: number, retryAfterMs?: 
 }
 
 /** The maximum time by which a delivery can be postponed. */
-export const MAX_WAIT_MS = MAX_RETRY_AFTER_MS + MIN_RETRY_AFTER_MS
+export const MAX_DELIVERY_WAIT_MS = MAX_RETRY_AFTER_MS + MIN_RETRY_AFTER_MS

@@ -1,6 +1,6 @@
 import fc from 'fast-check'
 import { describe, expect, test } from 'vitest'
-import { estimatePeriodMs, intervalsAfterGap, KEPT_INTERVALS, withInterval } from './period.ts'
+import { estimatePeriodMs, intervalsAfterGap, MAX_STORED_INTERVALS, withInterval } from './period.ts'
 
 const times = <T>(count: number, of: T): T[] => Array.from({ length: count }, () => of)
 
@@ -24,7 +24,7 @@ describe('period estimation', () => {
   })
 
   test('the period is learned again after it gets longer, and after an outage', () => {
-    const usual = times(KEPT_INTERVALS, 60_000)
+    const usual = times(MAX_STORED_INTERVALS, 60_000)
     const longer = intervalsAfterGap(usual, 300_000)
     expect(estimatePeriodMs(longer)).toBeUndefined()
     expect(estimatePeriodMs(withInterval(longer, 300_000))).toBe(300_000)
@@ -35,7 +35,7 @@ describe('period estimation', () => {
   })
 
   test('only a limited number of intervals is kept', () => {
-    expect(withInterval(times(KEPT_INTERVALS, 1), 2)).toEqual([...times(KEPT_INTERVALS - 1, 1), 2])
+    expect(withInterval(times(MAX_STORED_INTERVALS, 1), 2)).toEqual([...times(MAX_STORED_INTERVALS - 1, 1), 2])
   })
 
   test('the period is found despite jitter and lost heartbeats, in any order', () => {
@@ -43,7 +43,7 @@ describe('period estimation', () => {
     // Each interval has a deviation in percent, and a flag for whether the heartbeat in its middle was lost.
     const course = fc.array(fc.record({ off: fc.integer({ min: -10, max: 10 }), lost: fc.boolean() }), {
       minLength: 7,
-      maxLength: KEPT_INTERVALS,
+      maxLength: MAX_STORED_INTERVALS,
     })
     fc.assert(
       fc.property(period, course, (ms, steps) => {
@@ -62,14 +62,17 @@ describe('period estimation', () => {
 
   test('the period is always a sum of observed intervals, and never exceeds the longest plausible one', () => {
     fc.assert(
-      fc.property(fc.array(fc.integer({ min: 1, max: 86_400_000 }), { maxLength: KEPT_INTERVALS }), (intervals) => {
-        const found = estimatePeriodMs(intervals)
-        const sum = intervals.reduce((total, ms) => total + ms, 0)
-        if (found !== undefined) {
-          expect(found).toBeGreaterThan(0)
-          expect(found).toBeLessThanOrEqual(sum)
-        }
-      }),
+      fc.property(
+        fc.array(fc.integer({ min: 1, max: 86_400_000 }), { maxLength: MAX_STORED_INTERVALS }),
+        (intervals) => {
+          const found = estimatePeriodMs(intervals)
+          const sum = intervals.reduce((total, ms) => total + ms, 0)
+          if (found !== undefined) {
+            expect(found).toBeGreaterThan(0)
+            expect(found).toBeLessThanOrEqual(sum)
+          }
+        },
+      ),
     )
   })
 })

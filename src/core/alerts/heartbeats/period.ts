@@ -4,7 +4,7 @@
  */
 export const BURST_WINDOW_MS = 5_000
 /** The number of recent intervals that are kept. */
-export const KEPT_INTERVALS = 20
+export const MAX_STORED_INTERVALS = 20
 
 /**
  * Each Alertmanager replica waits 15 s longer than the previous one, so the heartbeats of three replicas arrive over 30
@@ -37,32 +37,35 @@ const MAX_INTERVAL_RATIO = 2
  */
 export function estimatePeriodMs(intervalsMs: readonly number[]): number | undefined {
   const sorted = intervalsMs.toSorted((a, b) => a - b)
-  const usualMs = sorted[Math.ceil(sorted.length * 0.75) - 1]
-  if (usualMs === undefined) return undefined
-  const whole = mergeReplicaIntervals(intervalsMs, Math.min(MAX_REPLICA_DELAY_MS, usualMs * MAX_REPLICA_DELAY_FRACTION))
-  if (whole.reduce((sum, ms) => sum + ms, 0) < MIN_LEARNING_SPAN_MS) return undefined
-  const ordered = whole.toSorted((a, b) => a - b)
-  const [shortest = 0, second] = ordered
-  if (second === undefined || (ordered.length === 2 && second > MAX_INTERVAL_RATIO * shortest)) return undefined
-  return ordered[Math.floor((ordered.length - 1) / 2)]
+  const typicalMs = sorted[Math.ceil(sorted.length * 0.75) - 1]
+  if (typicalMs === undefined) return undefined
+  const merged = mergeReplicaIntervals(
+    intervalsMs,
+    Math.min(MAX_REPLICA_DELAY_MS, typicalMs * MAX_REPLICA_DELAY_FRACTION),
+  )
+  if (merged.reduce((sum, ms) => sum + ms, 0) < MIN_LEARNING_SPAN_MS) return undefined
+  const sortedMerged = merged.toSorted((a, b) => a - b)
+  const [shortest = 0, second] = sortedMerged
+  if (second === undefined || (sortedMerged.length === 2 && second > MAX_INTERVAL_RATIO * shortest)) return undefined
+  return sortedMerged[Math.floor((sortedMerged.length - 1) / 2)]
 }
 
-function mergeReplicaIntervals(intervalsMs: readonly number[], shortMs: number): number[] {
-  const whole: number[] = []
+function mergeReplicaIntervals(intervalsMs: readonly number[], thresholdMs: number): number[] {
+  const merged: number[] = []
   let carriedMs = 0
   for (const ms of intervalsMs) {
-    if (ms < shortMs) carriedMs += ms
+    if (ms < thresholdMs) carriedMs += ms
     else {
-      whole.push(ms + carriedMs)
+      merged.push(ms + carriedMs)
       carriedMs = 0
     }
   }
-  return whole
+  return merged
 }
 
 /** Appends an interval and drops the oldest ones. */
 export function withInterval(intervalsMs: readonly number[], ms: number): readonly number[] {
-  return [...intervalsMs, ms].slice(-KEPT_INTERVALS)
+  return [...intervalsMs, ms].slice(-MAX_STORED_INTERVALS)
 }
 
 /**
@@ -72,7 +75,7 @@ export function withInterval(intervalsMs: readonly number[], ms: number): readon
  */
 export function intervalsAfterGap(intervalsMs: readonly number[], ms: number): readonly number[] {
   return withInterval(
-    intervalsMs.filter((each) => each >= ms / 2),
+    intervalsMs.filter((intervalMs) => intervalMs >= ms / 2),
     ms,
   )
 }

@@ -1,6 +1,6 @@
-import { durationText } from '../../phrase.ts'
-import type { At } from '../../time.ts'
-import { msUntilHeartbeatTimeout, periodMs } from './expect.ts'
+import { formatDurationText } from '../../format.ts'
+import type { Instant } from '../../time.ts'
+import { getSenderPeriodMs, msUntilHeartbeatTimeout } from './sender-tracking.ts'
 import type { ExpectedSender, SenderRecord } from './types.ts'
 
 /** The status of a heartbeat sender as shown to users. Times are wall-clock milliseconds. */
@@ -13,45 +13,45 @@ export type SenderStatus = {
   readonly sentence: string
 }
 
-export function senderStateOf({ missing, ill, last }: SenderRecord): SenderStatus['state'] {
+export function getSenderState({ missing, ill, last }: SenderRecord): SenderStatus['state'] {
   if (missing !== undefined) return 'missing'
   if (ill !== undefined) return 'ill'
   return last === undefined ? 'waiting' : 'well'
 }
 
-export function senderStatusOf(
+export function buildSenderStatus(
   expectation: ExpectedSender,
-  watched: SenderRecord,
-  graceFrom: At,
-  now: At,
+  record: SenderRecord,
+  listeningSince: Instant,
+  now: Instant,
 ): SenderStatus {
-  const { name, last, missing } = watched
-  const period = periodMs(expectation, watched)
-  const state = senderStateOf(watched)
-  const left = msUntilHeartbeatTimeout(expectation, watched, graceFrom, now)
+  const { name, last, missing } = record
+  const period = getSenderPeriodMs(expectation, record)
+  const state = getSenderState(record)
+  const remainingMs = msUntilHeartbeatTimeout(expectation, record, listeningSince, now)
   return {
     name,
     lastMs: last?.wallMs,
     periodMs: period,
-    ...(missing === undefined ? { dueMs: now.wallMs + left } : {}),
+    ...(missing === undefined ? { dueMs: now.wallMs + remainingMs } : {}),
     state,
-    sentence: describeSenderStatus(state, expectation, watched, left),
+    sentence: describeSenderStatus(state, expectation, record, remainingMs),
   }
 }
 
 function describeSenderStatus(
   state: SenderStatus['state'],
   expectation: ExpectedSender,
-  watched: SenderRecord,
-  left: number,
+  record: SenderRecord,
+  remainingMs: number,
 ): string {
-  const { name, missing, ill } = watched
+  const { name, missing, ill } = record
   if (state === 'missing') return missing?.annotations.description ?? ''
   if (state === 'ill') return ill?.annotations.description ?? ''
-  const until = `It will be reported as missing unless a heartbeat arrives within ${durationText(left)}.`
-  if (state === 'waiting') return `${name} has not sent a heartbeat yet. ${until}`
-  const period = periodMs(expectation, watched)
-  if (period === undefined) return `${name} is healthy; its interval is being learned. ${until}`
-  const known = expectation.everyMs === undefined ? 'learned' : 'configured'
-  return `${name} is healthy; it sends a heartbeat every ${durationText(period)} (${known}). ${until}`
+  const deadlineText = `It will be reported as missing unless a heartbeat arrives within ${formatDurationText(remainingMs)}.`
+  if (state === 'waiting') return `${name} has not sent a heartbeat yet. ${deadlineText}`
+  const period = getSenderPeriodMs(expectation, record)
+  if (period === undefined) return `${name} is healthy; its interval is being learned. ${deadlineText}`
+  const periodSource = expectation.everyMs === undefined ? 'learned' : 'configured'
+  return `${name} is healthy; it sends a heartbeat every ${formatDurationText(period)} (${periodSource}). ${deadlineText}`
 }

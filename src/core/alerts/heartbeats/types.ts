@@ -1,5 +1,5 @@
 import type { AlertSeverity, AlertUpdate } from '../../alert-catalog/types.ts'
-import type { At } from '../../time.ts'
+import type { Instant } from '../../time.ts'
 
 /** A sender from which heartbeats are expected. */
 export type ExpectedSender = {
@@ -28,13 +28,13 @@ export type ReceivedHeartbeat = {
 export type SenderRecord = {
   readonly name: string
   /** The time at which the watchdog started expecting heartbeats from the sender. */
-  readonly since: At
-  readonly last?: At
+  readonly since: Instant
+  readonly last?: Instant
   /**
    * The time of the first heartbeat in the latest burst, from which the next interval is measured. It is cleared when
    * the watchdog resumes.
    */
-  readonly burst?: At
+  readonly burst?: Instant
   readonly intervalsMs: readonly number[]
   /** The name that the sender last reported. */
   readonly sender?: string

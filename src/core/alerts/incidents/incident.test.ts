@@ -1,17 +1,17 @@
 import { describe, expect, test } from 'vitest'
 import type { AlertEventKind, Incident } from '../../alert-catalog/types.ts'
-import { applyMuteCause, notifiableEvents, reevaluateMuting, whyMuted } from '../routing/muting.ts'
+import { applyMuteCause, describeMuteCause, notifiableEvents, reevaluateMuting } from '../routing/muting.ts'
+import { applyNote } from './apply-update.ts'
 import {
   acknowledgeIncident,
-  descriptionOf,
   eventKey,
+  getAlertDescription,
+  getAlertSummary,
   highestSeverity,
   markNotified,
   newAlertEvent,
   nextReminderMs,
-  summaryOf,
 } from './incident.ts'
-import { applyNote } from './take-update.ts'
 
 const NOW = 1_000_000
 const incident = (more: Partial<Incident> = {}): Incident => ({
@@ -70,12 +70,12 @@ describe('summaries', () => {
     [{}, {}, 'HostDown'],
     [{}, { alertname: '' }, 'unnamed alert'],
   ])('the summary for the annotations %j and labels %j is %s', (annotations, labels, expected) => {
-    expect(summaryOf({ annotations, labels: { alertname: 'HostDown', ...labels } })).toBe(expected)
+    expect(getAlertSummary({ annotations, labels: { alertname: 'HostDown', ...labels } })).toBe(expected)
   })
 
   test('the description is empty if missing, and falls back to the message annotation', () => {
-    expect(descriptionOf({ annotations: {}, labels: {} })).toBe('')
-    expect(descriptionOf({ annotations: { message: 'x' }, labels: {} })).toBe('x')
+    expect(getAlertDescription({ annotations: {}, labels: {} })).toBe('')
+    expect(getAlertDescription({ annotations: { message: 'x' }, labels: {} })).toBe('x')
   })
 })
 
@@ -97,7 +97,7 @@ describe('muting', () => {
   })
 
   test('an inhibited incident names the alert that inhibits it', () => {
-    expect(whyMuted({ by: 'inhibition', source: incident() })).toBe(
+    expect(describeMuteCause({ by: 'inhibition', source: incident() })).toBe(
       'It is inhibited by another alert: HostDown (pve1).',
     )
   })

@@ -9,7 +9,7 @@ import {
   type Labels,
   type TimelineKind,
 } from '../../alert-catalog/types.ts'
-import { durationText } from '../../phrase.ts'
+import { formatDurationText } from '../../format.ts'
 
 /** An incident that has not been stored yet. */
 export type NewIncident = Omit<Incident, 'id'>
@@ -93,8 +93,8 @@ export function isFromWebhook({ source }: Pick<Incident, 'source'>): boolean {
  * get a suffix: the severity for an escalation, and the time for a reminder or an update.
  */
 export function eventKey(incident: EventKeyFields, kind: AlertEventKind, atMs: number): string {
-  const begin = isFromWebhook(incident) ? incident.startsMs : `#${incident.id}`
-  const key = `${incident.fingerprint}:${kind}:${begin}`
+  const occurrenceId = isFromWebhook(incident) ? incident.startsMs : `#${incident.id}`
+  const key = `${incident.fingerprint}:${kind}:${occurrenceId}`
   if (kind === 'escalated') return `${key}:${incident.severity}`
   return kind === 'reminder' || kind === 'update' ? `${key}:${atMs}` : key
 }
@@ -109,16 +109,16 @@ type LabelsAndAnnotations = { readonly labels: Labels; readonly annotations: Lab
 const SUBJECT_LABELS = ['host', 'node', 'instance', 'device', 'guest', 'job']
 
 /** Returns the alert's one-line summary, or its name and subject if the source provided none. */
-export function summaryOf({ labels, annotations }: LabelsAndAnnotations): string {
-  const given = trimmedValueOf(annotations, 'summary') || trimmedValueOf(annotations, 'title')
-  if (given !== '') return given
-  const name = trimmedValueOf(labels, 'alertname') || 'unnamed alert'
-  const subject = SUBJECT_LABELS.map((label) => trimmedValueOf(labels, label)).find((value) => value !== '')
+export function getAlertSummary({ labels, annotations }: LabelsAndAnnotations): string {
+  const summary = getTrimmedValue(annotations, 'summary') || getTrimmedValue(annotations, 'title')
+  if (summary !== '') return summary
+  const name = getTrimmedValue(labels, 'alertname') || 'unnamed alert'
+  const subject = SUBJECT_LABELS.map((label) => getTrimmedValue(labels, label)).find((value) => value !== '')
   return subject === undefined ? name : `${name} (${subject})`
 }
 
-export function descriptionOf({ annotations }: LabelsAndAnnotations): string {
-  return trimmedValueOf(annotations, 'description') || trimmedValueOf(annotations, 'message')
+export function getAlertDescription({ annotations }: LabelsAndAnnotations): string {
+  return getTrimmedValue(annotations, 'description') || getTrimmedValue(annotations, 'message')
 }
 
 /** Returns the rank of a severity, where 0 is the lowest. */
@@ -127,14 +127,19 @@ export function severityRank(severity: AlertSeverity): number {
 }
 
 export function highestSeverity(severities: readonly AlertSeverity[]): AlertSeverity {
-  return severities.reduce((one, other) => (severityRank(other) > severityRank(one) ? other : one), 'info')
+  return severities.reduce(
+    (highest, severity) => (severityRank(severity) > severityRank(highest) ? severity : highest),
+    'info',
+  )
 }
 
 /** Returns a sentence such as `The alert resolved after 15 min.` */
 export function describeResolution(startsMs: number, endsMs: number): string {
-  return endsMs > startsMs ? `The alert resolved after ${durationText(endsMs - startsMs)}.` : 'The alert resolved.'
+  return endsMs > startsMs
+    ? `The alert resolved after ${formatDurationText(endsMs - startsMs)}.`
+    : 'The alert resolved.'
 }
 
-function trimmedValueOf(texts: Labels, name: string): string {
-  return Object.hasOwn(texts, name) ? (texts[name] ?? '').trim() : ''
+function getTrimmedValue(values: Labels, name: string): string {
+  return Object.hasOwn(values, name) ? (values[name] ?? '').trim() : ''
 }

@@ -1,24 +1,24 @@
-import type { AlertRecord, ConditionResult } from '../../alert-catalog/own-types.ts'
+import type { AlertRecord, ConditionResult } from '../../alert-catalog/built-in-types.ts'
 import { CLEAN_SHUTDOWN_GRACE_MS } from '../../cluster/clean-stops.ts'
-import { OUTLET_PREFIX, operationOnTarget } from '../../power/arbiter.ts'
+import { findTargetOperation, OUTLET_PREFIX } from '../../power/arbiter.ts'
 import { isManagedElsewhere } from '../../power/managed-elsewhere.ts'
 import type { Draft } from '../../state/draft.ts'
+import { elapsedSinceMs, processUptimeMs } from '../../state/elapsed.ts'
 import type { Verdict } from '../../state/features/evidence.ts'
 import type { PowerOperation } from '../../state/features/power.ts'
-import { feedsOf } from '../../state/initial.ts'
+import { getClusterFeeds } from '../../state/initial.ts'
 import type { DevicePolicy, HostPolicy } from '../../state/policy.ts'
-import { policyIndex } from '../../state/policy-index.ts'
-import { operationsIn } from '../../state/rows.ts'
-import { sinceMs, sinceStartMs } from '../../state/since.ts'
+import { getPolicyIndex } from '../../state/policy-index.ts'
+import { listOperations } from '../../state/rows.ts'
 import type { State } from '../../state/types.ts'
-import { type At, reached } from '../../time.ts'
+import { type Instant, isReached } from '../../time.ts'
 
 /** Defines when an alert fires and how it is described. The texts are built only when the alert is reported. */
 export type Condition = {
   /**
    * Reports whether any state that could resolve the alert has changed. If not, a firing alert is not evaluated again.
    */
-  isTouched(before: State, after: State, subject: string): boolean
+  hasInputChanged(before: State, after: State, subject: string): boolean
   judge(context: AlertContext, subject: string, record: AlertRecord | undefined): ConditionResult
   /** Returns the one-line summary, which stays the same until the alert resolves. */
   summary(context: AlertContext, subject: string, record: AlertRecord): string
@@ -44,48 +44,48 @@ export function isRaised(record: AlertRecord | undefined): boolean {
   return record?.raised?.holds === true
 }
 
-export function raisedDescriptionOf(record: AlertRecord): string {
+export function getRaisedDescription(record: AlertRecord): string {
   return record.raised?.sentence ?? ''
 }
 
 /** Maps each unhealthy host state to the alert that reports it. */
-const ALERT_OF_VERDICT = { down: 'ProxmoxHostDown', wedged: 'ProxmoxHostWedged', unknown: 'ProxmoxHostUnknown' }
+const ALERT_NAME_BY_VERDICT = { down: 'ProxmoxHostDown', wedged: 'ProxmoxHostWedged', unknown: 'ProxmoxHostUnknown' }
 
 /** The context in which alerts are evaluated: the state before and after a decision. */
 export class AlertContext {
   readonly draft: Draft
   readonly before: State
   /** True after a start or a configuration reload, when all alerts must be evaluated again. */
-  readonly isFreshStart: boolean
+  readonly needsFullEvaluation: boolean
 
   constructor(draft: Draft, before: State, isFreshStart: boolean) {
     this.draft = draft
     this.before = before
-    this.isFreshStart = isFreshStart
+    this.needsFullEvaluation = isFreshStart
   }
 
   get state(): State {
     return this.draft.state
   }
 
-  get now(): At {
+  get now(): Instant {
     return this.draft.now
   }
 
-  sinceMs(at: At): number {
-    return sinceMs(this.draft.state, at, this.draft.now)
+  sinceMs(at: Instant): number {
+    return elapsedSinceMs(this.draft.state, at, this.draft.now)
   }
 
   host(name: string): HostPolicy | undefined {
-    return policyIndex(this.state.policy).host(name)
+    return getPolicyIndex(this.state.policy).host(name)
   }
 
   verdictAlertKey(name: string, verdict: Verdict): string | undefined {
-    return verdict === 'up' || this.host(name) === undefined ? undefined : `${ALERT_OF_VERDICT[verdict]}/${name}`
+    return verdict === 'up' || this.host(name) === undefined ? undefined : `${ALERT_NAME_BY_VERDICT[verdict]}/${name}`
   }
 
   device(name: string): DevicePolicy | undefined {
-    return policyIndex(this.state.policy).device(name)
+    return getPolicyIndex(this.state.policy).device(name)
   }
 
   /** Reports whether the host is in maintenance, being updated, or switched off on request. */
@@ -100,33 +100,33 @@ export class AlertContext {
 
   /** Reports whether the cluster or the journal shows that the host was recently rebooted or shut down cleanly. */
   wasStoppedCleanly(host: HostPolicy): boolean {
-    const stop = feedsOf(this.state).peers[host.cluster]?.cleanStops[host.name]
+    const stop = getClusterFeeds(this.state).peers[host.cluster]?.cleanStops[host.name]
     if (stop === undefined) return false
     return this.sinceMs(stop.at) < (stop.kind === 'rebooting' ? host.bootGraceMs : CLEAN_SHUTDOWN_GRACE_MS)
   }
 
   #isBooting(host: HostPolicy): boolean {
     const until = this.state.hosts[host.name]?.bootGraceUntil
-    if (until === undefined || reached(until, this.now)) return false
+    if (until === undefined || isReached(until, this.now)) return false
     // The deadline may have been set before the watchdog's machine rebooted, and the clock may have been set back
     // since. In that case the time since startup limits the grace period.
-    return until.bootId === this.now.bootId || sinceStartMs(this.state, this.now) < host.bootGraceMs
+    return until.bootId === this.now.bootId || processUptimeMs(this.state, this.now) < host.bootGraceMs
   }
 
   #hasActivePowerOperation(host: HostPolicy): boolean {
-    return operationsIn(this.state.operations).some(
+    return listOperations(this.state.operations).some(
       (operation) =>
-        operation.phase !== 'checking' && (operation.target === host.name || switchesOutletOf(operation, host)),
+        operation.phase !== 'checking' && (operation.target === host.name || switchesHostOutlet(operation, host)),
     )
   }
 
   /** Returns the active power operation for a host or an outlet. */
-  operationFor(target: string): PowerOperation | undefined {
-    return operationOnTarget(this.state, target)
+  findActiveOperation(target: string): PowerOperation | undefined {
+    return findTargetOperation(this.state, target)
   }
 }
 
-function switchesOutletOf(operation: PowerOperation, host: HostPolicy): boolean {
+function switchesHostOutlet(operation: PowerOperation, host: HostPolicy): boolean {
   return operation.outlets.some(({ ref }) =>
     host.levels.some((level) => level.some(({ device, outlet }) => device === ref.device && outlet === ref.outlet)),
   )

@@ -4,10 +4,10 @@ import { type Example, playExample } from '../../../../test/own-alerts/example.t
 import type { Rig } from '../../../../test/own-alerts/rig.ts'
 import type { ConditionAlertName } from '../../alert-catalog/table.ts'
 import { BUILT_IN_ALERTS } from '../../checks/catalog.ts'
-import { peersView } from '../../cluster/feeds.ts'
+import { buildPeerView } from '../../cluster/peer-view.ts'
 import { buildClusterViews, NOW } from '../../cluster/testing/lab.ts'
-import type { PeersView, PinnedDeviceIdentity, ProbeRoundState } from '../../state/types.ts'
-import { conditionOf } from './conditions.ts'
+import type { ClusterPeerStatus, PinnedDeviceIdentity, ProbeRoundState } from '../../state/types.ts'
+import { findAlertCondition } from './conditions.ts'
 import { upsConditions } from './ups-conditions.ts'
 
 const host = { host: 'pve2', cluster: 'home' }
@@ -35,7 +35,7 @@ const leftDisarmed = (rig: Rig, holds: boolean, sentence: string) =>
   rig.change(undefined, { kind: 'observed', name: 'WatchdogNodeLeftDisarmed', subject: 'home/pve1', holds, sentence })
 
 function feedUnmatched(rig: Rig, unmatched: Record<string, string>) {
-  const view = peersView(buildClusterViews(), [], [], NOW) as PeersView
+  const view = buildPeerView(buildClusterViews(), [], [], NOW) as ClusterPeerStatus
   const feeds = { peers: { home: { ...view, unmatched } }, peersConfigured: ['home'], peersAsked: { home: 3 } }
   return rig.change((draft) => draft.put('feeds', 'feeds', { key: 'feeds', ...feeds }))
 }
@@ -266,7 +266,7 @@ const EXAMPLES: readonly Example[] = [
     labels: {},
     begin: (rig) =>
       rig.change((draft) => {
-        draft.putRound({ storeOk: false })
+        draft.updateProbeRound({ storeOk: false })
         draft.report('store-unavailable', 'The state cannot be written (full): no space.')
       }),
     why: 'The state cannot be written (full): no space. No new power cycles will start, but outlets that are off will still be turned back on.',
@@ -276,9 +276,9 @@ const EXAMPLES: readonly Example[] = [
   {
     name: 'WatchdogDryRunForced',
     labels: {},
-    begin: (rig) => rig.change((draft) => draft.putMeta({ forcedDryRun: 'The state file was corrupt.' })),
+    begin: (rig) => rig.change((draft) => draft.updateMeta({ forcedDryRun: 'The state file was corrupt.' })),
     why: 'The state file was corrupt. Check the outlets, then run proxmox-watchdog resume.',
-    end: (rig) => rig.change((draft) => draft.putMeta({ forcedDryRun: undefined })),
+    end: (rig) => rig.change((draft) => draft.updateMeta({ forcedDryRun: undefined })),
     over: 'An operator has resumed automatic switching.',
   },
   {
@@ -373,7 +373,8 @@ const EXAMPLES: readonly Example[] = [
 
 /** Cluster alerts are raised and described by the cluster rules. Power and update alerts have their own tests. */
 const exampled = (Object.keys(BUILT_IN_ALERTS) as ConditionAlertName[]).filter(
-  (name) => conditionOf(name) !== undefined && !/^(?:Pve|Pbs|Update)/.test(name) && !Object.hasOwn(upsConditions, name),
+  (name) =>
+    findAlertCondition(name) !== undefined && !/^(?:Pve|Pbs|Update)/.test(name) && !Object.hasOwn(upsConditions, name),
 )
 
 describe('each alert', () => {
@@ -387,7 +388,7 @@ describe('each alert', () => {
 })
 
 test('the summary of a watchdog that is left disarmed names the node and its cluster', () => {
-  const { summary } = conditionOf('WatchdogNodeLeftDisarmed')?.condition ?? {}
+  const { summary } = findAlertCondition('WatchdogNodeLeftDisarmed')?.condition ?? {}
   expect(summary?.(undefined as never, 'home/pve2', {} as never)).toBe(
     'The watchdog device on pve2 in cluster home is still disarmed',
   )

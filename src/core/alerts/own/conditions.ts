@@ -1,4 +1,4 @@
-import type { AlertDefinition } from '../../alert-catalog/own-types.ts'
+import type { AlertDefinition } from '../../alert-catalog/built-in-types.ts'
 import type { ConditionAlertName } from '../../alert-catalog/table.ts'
 import { BUILT_IN_ALERTS } from '../../checks/catalog.ts'
 import type { Condition } from './condition.ts'
@@ -34,6 +34,6 @@ for (const [name, condition] of Object.entries(ALL_CONDITIONS) as [ConditionAler
 }
 
 /** Looks up an alert condition by name. Returns undefined for unknown names, which another version may have stored. */
-export function conditionOf(name: string): RegisteredCondition | undefined {
+export function findAlertCondition(name: string): RegisteredCondition | undefined {
   return conditionsByName.get(name)
 }

@@ -1,7 +1,7 @@
-import type { ConditionResult } from '../../alert-catalog/own-types.ts'
+import type { ConditionResult } from '../../alert-catalog/built-in-types.ts'
 import type { ConditionAlertName } from '../../alert-catalog/table.ts'
-import { turnedOffBy } from '../../power/outlet-faults.ts'
-import { hostsOnOutlet, outletOf } from '../../power/outlets.ts'
+import { describeTurnOffCause } from '../../power/outlet-faults.ts'
+import { findOutletPolicy, hostsOnOutlet } from '../../power/outlets.ts'
 import type { OutletFault } from '../../state/features/power.ts'
 import type { LiveDeviceState } from '../../state/types.ts'
 import type { AlertContext, Condition } from './condition.ts'
@@ -18,37 +18,38 @@ type DeviceAlertName = Extract<
   | 'KasaOutletHighPower'
 >
 
-const devicesChanged: Condition['isTouched'] = (before, after) => before.devicesNow !== after.devicesNow
+const devicesChanged: Condition['hasInputChanged'] = (before, after) => before.devicesNow !== after.devicesNow
 
 const outletTrippedCondition = outletFaultCondition(['outlet-tripped'], 'has tripped', 'is no longer tripped')
 
 export const deviceConditions: Record<DeviceAlertName, Condition> = {
   PowerDeviceUnreachable: {
-    isTouched: devicesChanged,
-    judge: deviceCheck((now) => {
-      if (now.reachable !== false) return now.reachable === true ? 'over' : 'unsure'
+    hasInputChanged: devicesChanged,
+    judge: createDeviceEvaluator((liveState) => {
+      if (liveState.reachable !== false) return liveState.reachable === true ? 'over' : 'unsure'
       // A device that rejects the credentials or the protocol is still reachable, and separate alerts report those
       // errors.
-      if (now.lastError?.code === CREDENTIALS_REFUSED || now.lastError?.code === PROTOCOL_UNSUPPORTED) return 'over'
-      return now.troubleTold ? 'holds' : 'unsure'
+      if (liveState.lastError?.code === CREDENTIALS_REFUSED || liveState.lastError?.code === PROTOCOL_UNSUPPORTED)
+        return 'over'
+      return liveState.troubleTold ? 'holds' : 'unsure'
     }),
     summary: (_context, device) => `The power device ${device} is not responding`,
     why: (context, device) =>
       `${lastDeviceErrorMessage(context, device)} Its hosts cannot be power-cycled until this is fixed.`,
     end(context, device) {
-      const now = context.state.devicesNow[device]
-      if (now?.reachable === true) return `${device} is responding again.`
-      return now?.lastError?.code === PROTOCOL_UNSUPPORTED
+      const liveState = context.state.devicesNow[device]
+      if (liveState?.reachable === true) return `${device} is responding again.`
+      return liveState?.lastError?.code === PROTOCOL_UNSUPPORTED
         ? `${device} is responding, but uses an unsupported protocol.`
         : `${device} is responding, but rejected the watchdog’s credentials.`
     },
   },
   PowerDeviceCredentialsRefused: {
-    isTouched: devicesChanged,
-    judge: deviceCheck((now) => {
-      if (now.reachable !== false) return now.reachable === true ? 'over' : 'unsure'
+    hasInputChanged: devicesChanged,
+    judge: createDeviceEvaluator((liveState) => {
+      if (liveState.reachable !== false) return liveState.reachable === true ? 'over' : 'unsure'
       // If the device does not respond at all, it is unknown whether the credentials are valid.
-      return now.lastError?.code === CREDENTIALS_REFUSED ? 'holds' : 'unsure'
+      return liveState.lastError?.code === CREDENTIALS_REFUSED ? 'holds' : 'unsure'
     }),
     summary: (_context, device) => `The power device ${device} rejected the watchdog’s credentials`,
     why: (context, device) =>
@@ -56,11 +57,11 @@ export const deviceConditions: Record<DeviceAlertName, Condition> = {
     end: (_context, device) => `${device} accepts the watchdog’s credentials again.`,
   },
   PowerDeviceProtocolUnsupported: {
-    isTouched: devicesChanged,
-    judge: deviceCheck((now) => {
-      if (now.reachable === true || now.lastError?.code === CREDENTIALS_REFUSED) return 'over'
+    hasInputChanged: devicesChanged,
+    judge: createDeviceEvaluator((liveState) => {
+      if (liveState.reachable === true || liveState.lastError?.code === CREDENTIALS_REFUSED) return 'over'
       // Do not fire on the first failure, because a device that is starting up may send invalid responses.
-      return now.troubleTold && now.lastError?.code === PROTOCOL_UNSUPPORTED ? 'holds' : 'unsure'
+      return liveState.troubleTold && liveState.lastError?.code === PROTOCOL_UNSUPPORTED ? 'holds' : 'unsure'
     }),
     summary: (_context, device) => `The power device ${device} uses an unsupported protocol`,
     why: (context, device) =>
@@ -68,8 +69,10 @@ export const deviceConditions: Record<DeviceAlertName, Condition> = {
     end: (_context, device) => `${device} uses a supported protocol again.`,
   },
   PowerDeviceIdentityMismatch: {
-    isTouched: devicesChanged,
-    judge: deviceCheck(({ identityOk }) => (identityOk === undefined ? 'unsure' : identityOk ? 'over' : 'holds')),
+    hasInputChanged: devicesChanged,
+    judge: createDeviceEvaluator(({ identityOk }) =>
+      identityOk === undefined ? 'unsure' : identityOk ? 'over' : 'holds',
+    ),
     summary: (_context, device) => `The identity of the power device ${device} has changed`,
     why: (context, device) =>
       `It does not identify itself as ${context.state.pins[device]?.deviceId ?? 'the expected device'}, so its outlets will not be switched. If it was replaced, run proxmox-watchdog devices accept ${device}.`,
@@ -87,29 +90,29 @@ export const deviceConditions: Record<DeviceAlertName, Condition> = {
   ),
   OutletTripped: {
     ...outletTrippedCondition,
-    isTouched: (before, after) => before.devicesNow !== after.devicesNow || before.outlets !== after.outlets,
+    hasInputChanged: (before, after) => before.devicesNow !== after.devicesNow || before.outlets !== after.outlets,
     // The alert keeps firing while the outlet is off, even if the device has cooled down.
     judge: (context, key, record) =>
       isOffAfterTripping(context, key) ? 'holds' : outletTrippedCondition.judge(context, key, record),
     why: (context, key, record) =>
       outletTrippedCondition.why(context, key, record) ||
-      `Outlet ${key} was turned off ${turnedOffBy(context.state.outlets[key])}. Check the device and its load before you turn it on.`,
+      `Outlet ${key} was turned off ${describeTurnOffCause(context.state.outlets[key])}. Check the device and its load before you turn it on.`,
   },
   KasaOutletHighPower: {
-    isTouched: devicesChanged,
+    hasInputChanged: devicesChanged,
     judge(context, subject) {
       const { device, outlet } = splitOutletKey(subject)
-      const maxWatts = context.device(device)?.outlets.find((each) => each.outlet === outlet)?.maxWatts
+      const maxWatts = context.device(device)?.outlets.find((entry) => entry.outlet === outlet)?.maxWatts
       if (maxWatts === undefined) return 'ended'
-      const now = context.state.devicesNow[device]
-      if (now?.highPower[outlet] !== undefined) return 'holds'
-      const watts = now?.readings[outlet]?.watts
+      const liveState = context.state.devicesNow[device]
+      if (liveState?.highPower[outlet] !== undefined) return 'holds'
+      const watts = liveState?.readings[outlet]?.watts
       return watts === undefined || watts > maxWatts ? 'unsure' : 'over'
     },
     summary: (_context, subject) => `Outlet ${subject} is over its power limit`,
     why(context, subject) {
       const { device, outlet } = splitOutletKey(subject)
-      const maxWatts = context.device(device)?.outlets.find((each) => each.outlet === outlet)?.maxWatts
+      const maxWatts = context.device(device)?.outlets.find((entry) => entry.outlet === outlet)?.maxWatts
       const watts = context.state.devicesNow[device]?.readings[outlet]?.watts ?? 0
       return `It is drawing ${Math.round(watts)} W, but its limit is ${maxWatts ?? 0} W.`
     },
@@ -120,26 +123,26 @@ export const deviceConditions: Record<DeviceAlertName, Condition> = {
 const PROTOCOL_UNSUPPORTED = 'protocol-unsupported'
 const CREDENTIALS_REFUSED = 'credentials-refused'
 
-function deviceCheck(judge: (now: LiveDeviceState) => ConditionResult) {
+function createDeviceEvaluator(evaluate: (liveState: LiveDeviceState) => ConditionResult) {
   return (context: AlertContext, device: string): ConditionResult => {
     if (context.device(device) === undefined) return 'ended'
-    const now = context.state.devicesNow[device]
-    return now === undefined ? 'unsure' : judge(now)
+    const liveState = context.state.devicesNow[device]
+    return liveState === undefined ? 'unsure' : evaluate(liveState)
   }
 }
 
 /** Builds a condition that is true while the last check of an outlet found one of these faults. */
-function outletFaultCondition(codes: readonly OutletFault['code'][], summary: string, end: string): Condition {
-  const faultsOf = ({ state }: AlertContext, key: string) => {
+function outletFaultCondition(codes: readonly OutletFault['code'][], summary: string, resolvedText: string): Condition {
+  const listFaults = ({ state }: AlertContext, key: string) => {
     const { device, outlet } = splitOutletKey(key)
     return (state.devicesNow[device]?.faults?.[outlet] ?? []).filter(({ code }) => codes.includes(code))
   }
   return {
-    isTouched: devicesChanged,
+    hasInputChanged: devicesChanged,
     judge(context, key) {
       const ref = splitOutletKey(key)
       if (hostsOnOutlet(context.state, ref).length === 0) return 'ended'
-      if (faultsOf(context, key).length > 0) return 'holds'
+      if (listFaults(context, key).length > 0) return 'holds'
       // After a restart, the first failed reading of an outlet does not record a fault yet. An unknown outlet state
       // must therefore not resolve the alert.
       const state = context.state.devicesNow[ref.device]?.readings[ref.outlet]?.state ?? 'unknown'
@@ -147,17 +150,19 @@ function outletFaultCondition(codes: readonly OutletFault['code'][], summary: st
     },
     summary: (_context, key) => `Outlet ${key} ${summary}`,
     why: (context, key) =>
-      faultsOf(context, key)
+      listFaults(context, key)
         .map(({ sentence, remedy }) => `${sentence} ${remedy}`)
         .join(' '),
-    end: (_context, key) => `Outlet ${key} ${end}.`,
+    end: (_context, key) => `Outlet ${key} ${resolvedText}.`,
   }
 }
 
 function isOffAfterTripping({ state }: AlertContext, key: string): boolean {
   const record = state.outlets[key]
   if (record?.tripped === undefined || record.manuallyOffSince === undefined) return false
-  return hostsOnOutlet(state, splitOutletKey(key)).length > 0 || outletOf(state, splitOutletKey(key)) !== undefined
+  return (
+    hostsOnOutlet(state, splitOutletKey(key)).length > 0 || findOutletPolicy(state, splitOutletKey(key)) !== undefined
+  )
 }
 
 function lastDeviceErrorMessage({ state }: AlertContext, device: string): string {

@@ -1,20 +1,20 @@
 import type { ConditionAlertName } from '../../alert-catalog/table.ts'
-import { outletConflicts } from '../../power/outlet-conflicts.ts'
+import { listOutletConflicts } from '../../power/outlet-conflicts.ts'
 import { activePowerOutage } from '../../queries/supply.ts'
-import { feedsOf } from '../../state/initial.ts'
-import { policyIndex } from '../../state/policy-index.ts'
-import { operationsIn } from '../../state/rows.ts'
+import { getClusterFeeds } from '../../state/initial.ts'
+import { getPolicyIndex } from '../../state/policy-index.ts'
+import { listOperations } from '../../state/rows.ts'
 import type { LiveHostState } from '../../state/types.ts'
 import type { AlertContext } from './condition.ts'
-import { conditionOf, type RegisteredCondition } from './conditions.ts'
+import { findAlertCondition, type RegisteredCondition } from './conditions.ts'
 import { openAlert } from './lifecycle.ts'
 import { hasCommittedPowerOff, isPowerOnOverdue, isRealPowerCycle } from './operation-conditions.ts'
 
-const conditionsNamed = (names: readonly ConditionAlertName[]) =>
-  names.map((name) => conditionOf(name) as RegisteredCondition)
+const getConditions = (names: readonly ConditionAlertName[]) =>
+  names.map((name) => findAlertCondition(name) as RegisteredCondition)
 
 /** The alerts that can apply to a host that is not responding. */
-const DEAD_HOST_CONDITIONS = conditionsNamed([
+const DEAD_HOST_CONDITIONS = getConditions([
   'ProxmoxHostDown',
   'ProxmoxHostWedged',
   'ProxmoxHostUnknown',
@@ -22,20 +22,20 @@ const DEAD_HOST_CONDITIONS = conditionsNamed([
   'ProxmoxWouldPowerCycle',
 ])
 /** The alerts that depend on the stored record of a host, whether or not the host responds. */
-const OUTLET_NAME_CONDITIONS = conditionsNamed(['OutletNameMismatch', 'OutletMissing'])
+const OUTLET_NAME_CONDITIONS = getConditions(['OutletNameMismatch', 'OutletMissing'])
 const HOST_RECORD_CONDITIONS = [
-  ...conditionsNamed(['ProxmoxMaxPowerCycles', 'OutletMappingSuspect']),
+  ...getConditions(['ProxmoxMaxPowerCycles', 'OutletMappingSuspect']),
   ...OUTLET_NAME_CONDITIONS,
 ]
-const NODE_MATCHING_CONDITIONS = conditionsNamed(['ProxmoxHostUnmatched'])
-const DEVICE_CONDITIONS = conditionsNamed([
+const NODE_MATCHING_CONDITIONS = getConditions(['ProxmoxHostUnmatched'])
+const DEVICE_CONDITIONS = getConditions([
   'PowerDeviceUnreachable',
   'PowerDeviceCredentialsRefused',
   'PowerDeviceProtocolUnsupported',
   'PowerDeviceIdentityMismatch',
 ])
-const OUTLET_CONDITIONS = conditionsNamed(['OutletCannotRecover', 'OutletTripped', 'OutletStaysOff'])
-const UPS_CONDITIONS = conditionsNamed([
+const OUTLET_CONDITIONS = getConditions(['OutletCannotRecover', 'OutletTripped', 'OutletStaysOff'])
+const UPS_CONDITIONS = getConditions([
   'UpsOnBattery',
   'UpsLowBattery',
   'UpsNotHeard',
@@ -47,11 +47,11 @@ const UPS_CONDITIONS = conditionsNamed([
   'UpsAlarm',
   'UpsTestFailed',
 ])
-const POWER_RETURN_CONDITIONS = conditionsNamed(['PowerReturnStuck'])
-const POWER_PLAN_CONDITIONS = conditionsNamed(['PowerPlanImpossible'])
-const UPS_RUNTIME_CONDITIONS = conditionsNamed(['UpsBudgetTooSmall'])
-const UPDATE_CONDITIONS = conditionsNamed(['UpdateStopped', 'UpdateLeftPaused'])
-const OUTAGE_CONDITIONS = conditionsNamed(['PowerNodeNotOff', 'PowerHostNotBack'])
+const POWER_RETURN_CONDITIONS = getConditions(['PowerReturnStuck'])
+const POWER_PLAN_CONDITIONS = getConditions(['PowerPlanImpossible'])
+const UPS_RUNTIME_CONDITIONS = getConditions(['UpsBudgetTooSmall'])
+const UPDATE_CONDITIONS = getConditions(['UpdateStopped', 'UpdateLeftPaused'])
+const OUTAGE_CONDITIONS = getConditions(['PowerNodeNotOff', 'PowerHostNotBack'])
 
 /**
  * Finds the alerts whose conditions became true in this decision. For speed, only changed rows are examined, and hosts
@@ -62,8 +62,8 @@ export function openNewAlerts(context: AlertContext): void {
   openPowerOperationAlerts(context)
   // Opening an alert appends to `changes`, so read the length first to keep the loop from visiting the new entries.
   const count = changes.length
-  for (let at = 0; at < count; at += 1) {
-    const change = changes[at]
+  for (let index = 0; index < count; index += 1) {
+    const change = changes[index]
     switch (change?.collection) {
       case 'hostsNow':
         if (change.value?.verdict !== 'up') openDeadHostAlerts(context, change.key)
@@ -75,7 +75,7 @@ export function openNewAlerts(context: AlertContext): void {
         openDeviceAlerts(context, change.key)
         break
       case 'outlets':
-        if (change.value?.tripped !== undefined) openAlertsWhoseConditionHolds(context, OUTLET_CONDITIONS, change.key)
+        if (change.value?.tripped !== undefined) openMatchingAlerts(context, OUTLET_CONDITIONS, change.key)
         break
       case 'pins':
         openOutletNameAlerts(context, change.key)
@@ -90,13 +90,13 @@ export function openNewAlerts(context: AlertContext): void {
         openForcedDryRunAlert(context)
         break
       case 'upsNow':
-        openAlertsWhoseConditionHolds(context, UPS_CONDITIONS, change.key)
+        openMatchingAlerts(context, UPS_CONDITIONS, change.key)
         break
       case 'powerOutages':
         openOutageAlerts(context)
         break
       case 'updateRuns':
-        openAlertsWhoseConditionHolds(context, UPDATE_CONDITIONS, '')
+        openMatchingAlerts(context, UPDATE_CONDITIONS, '')
         break
       case 'powerSites':
         openPowerPlanAlerts(context)
@@ -115,25 +115,25 @@ export function openAllApplicableAlerts(context: AlertContext): void {
   for (const name in hostsNow) openDeadHostAlerts(context, name)
   for (const name in devicesNow) openDeviceAlerts(context, name)
   for (const name in context.state.pins) openOutletNameAlerts(context, name)
-  for (const name in upsNow) openAlertsWhoseConditionHolds(context, UPS_CONDITIONS, name)
+  for (const name in upsNow) openMatchingAlerts(context, UPS_CONDITIONS, name)
   openOutageAlerts(context)
   openPowerPlanAlerts(context)
-  openAlertsWhoseConditionHolds(context, UPDATE_CONDITIONS, '')
+  openMatchingAlerts(context, UPDATE_CONDITIONS, '')
 }
 
 function openOutageAlerts(context: AlertContext): void {
   const outage = activePowerOutage(context.state)
   if (outage === undefined) return
-  for (const host in outage.hosts) openAlertsWhoseConditionHolds(context, OUTAGE_CONDITIONS, host)
-  openAlertsWhoseConditionHolds(context, POWER_RETURN_CONDITIONS, '')
+  for (const host in outage.hosts) openMatchingAlerts(context, OUTAGE_CONDITIONS, host)
+  openMatchingAlerts(context, POWER_RETURN_CONDITIONS, '')
 }
 
 /** Checks the power failure plan against the latest reports from its clusters. */
 function openPowerPlanAlerts(context: AlertContext): void {
   const { ups } = context.state.policy
   if (ups === undefined) return
-  openAlertsWhoseConditionHolds(context, POWER_PLAN_CONDITIONS, '')
-  for (const { name } of ups.units) openAlertsWhoseConditionHolds(context, UPS_RUNTIME_CONDITIONS, name)
+  openMatchingAlerts(context, POWER_PLAN_CONDITIONS, '')
+  for (const { name } of ups.units) openMatchingAlerts(context, UPS_RUNTIME_CONDITIONS, name)
 }
 
 /**
@@ -141,8 +141,8 @@ function openPowerPlanAlerts(context: AlertContext): void {
  * without any change to the state.
  */
 function openPowerOperationAlerts(context: AlertContext): void {
-  for (const operation of operationsIn(context.state.operations)) {
-    const isNew = context.isFreshStart || context.before.operations[operation.id] !== operation
+  for (const operation of listOperations(context.state.operations)) {
+    const isNew = context.needsFullEvaluation || context.before.operations[operation.id] !== operation
     if (isNew && isRealPowerCycle(operation) && hasCommittedPowerOff(operation))
       openAlert(context, 'ProxmoxPowerCycle', operation.target)
     if (isPowerOnOverdue(context, operation)) openAlert(context, 'ProxmoxOutletNotOn', operation.target)
@@ -150,59 +150,61 @@ function openPowerOperationAlerts(context: AlertContext): void {
 }
 
 function openDeadHostAlerts(context: AlertContext, host: string): void {
-  const now = context.state.hostsNow[host]
-  if (now === undefined || now.verdict === 'up' || hasActiveAlertForVerdict(context, host, now)) return
-  openAlertsWhoseConditionHolds(context, DEAD_HOST_CONDITIONS, host)
+  const hostState = context.state.hostsNow[host]
+  if (hostState === undefined || hostState.verdict === 'up' || hasActiveAlertForVerdict(context, host, hostState))
+    return
+  openMatchingAlerts(context, DEAD_HOST_CONDITIONS, host)
 }
 
 /** Reports whether the host's health is unchanged and an alert for it is already pending or firing. */
-function hasActiveAlertForVerdict(context: AlertContext, host: string, now: LiveHostState): boolean {
-  const was = context.before.hostsNow[host]
-  if (context.isFreshStart || was === undefined || was.verdict !== now.verdict || was.heldTold !== now.heldTold)
+function hasActiveAlertForVerdict(context: AlertContext, host: string, current: LiveHostState): boolean {
+  const previous = context.before.hostsNow[host]
+  if (
+    context.needsFullEvaluation ||
+    previous === undefined ||
+    previous.verdict !== current.verdict ||
+    previous.heldTold !== current.heldTold
+  )
     return false
-  const key = context.verdictAlertKey(host, now.verdict)
-  const said = key === undefined ? undefined : context.state.alerts[key]
-  return said !== undefined && said.state !== 'quiet'
+  const key = context.verdictAlertKey(host, current.verdict)
+  const record = key === undefined ? undefined : context.state.alerts[key]
+  return record !== undefined && record.state !== 'quiet'
 }
 
 function openHostRecordAlerts(context: AlertContext, host: string): void {
   const { hosts, hostsNow } = context.state
-  if (!context.isFreshStart && hosts[host] === context.before.hosts[host]) return
-  openAlertsWhoseConditionHolds(context, HOST_RECORD_CONDITIONS, host)
+  if (!context.needsFullEvaluation && hosts[host] === context.before.hosts[host]) return
+  openMatchingAlerts(context, HOST_RECORD_CONDITIONS, host)
   if (hostsNow[host] !== undefined && hostsNow[host]?.verdict !== 'up')
-    openAlertsWhoseConditionHolds(context, DEAD_HOST_CONDITIONS, host)
+    openMatchingAlerts(context, DEAD_HOST_CONDITIONS, host)
 }
 
 function openUnmatchedHostAlerts(context: AlertContext): void {
-  for (const { unmatched } of Object.values(feedsOf(context.state).peers)) {
-    for (const host in unmatched) openAlertsWhoseConditionHolds(context, NODE_MATCHING_CONDITIONS, host)
+  for (const { unmatched } of Object.values(getClusterFeeds(context.state).peers)) {
+    for (const host in unmatched) openMatchingAlerts(context, NODE_MATCHING_CONDITIONS, host)
   }
 }
 
 function openDeviceAlerts(context: AlertContext, device: string): void {
-  const now = context.state.devicesNow[device]
-  if (now === undefined) return
-  if (now.reachable === false || now.identityOk === false)
-    openAlertsWhoseConditionHolds(context, DEVICE_CONDITIONS, device)
-  for (const outlet in now.faults) openAlertsWhoseConditionHolds(context, OUTLET_CONDITIONS, `${device}/${outlet}`)
-  for (const outlet in now.highPower) {
+  const deviceState = context.state.devicesNow[device]
+  if (deviceState === undefined) return
+  if (deviceState.reachable === false || deviceState.identityOk === false)
+    openMatchingAlerts(context, DEVICE_CONDITIONS, device)
+  for (const outlet in deviceState.faults) openMatchingAlerts(context, OUTLET_CONDITIONS, `${device}/${outlet}`)
+  for (const outlet in deviceState.highPower) {
     if (context.device(device) !== undefined) openAlert(context, 'KasaOutletHighPower', `${device}/${outlet}`)
   }
 }
 
 /** Checks the configured outlets of each host against the outlets and names that the device reports. */
 function openOutletNameAlerts(context: AlertContext, device: string): void {
-  for (const host of policyIndex(context.state.policy).hostsOfDevice(device)) {
-    if (outletConflicts(context.state, host, device).length > 0)
-      openAlertsWhoseConditionHolds(context, OUTLET_NAME_CONDITIONS, host.name)
+  for (const host of getPolicyIndex(context.state.policy).hostsOnDevice(device)) {
+    if (listOutletConflicts(context.state, host, device).length > 0)
+      openMatchingAlerts(context, OUTLET_NAME_CONDITIONS, host.name)
   }
 }
 
-function openAlertsWhoseConditionHolds(
-  context: AlertContext,
-  alerts: readonly RegisteredCondition[],
-  subject: string,
-): void {
+function openMatchingAlerts(context: AlertContext, alerts: readonly RegisteredCondition[], subject: string): void {
   for (const { name, condition } of alerts) {
     if (condition.judge(context, subject, undefined) === 'holds') openAlert(context, name, subject)
   }

@@ -1,15 +1,15 @@
-import type { AlertRecord, ConditionResult } from '../../alert-catalog/own-types.ts'
+import type { AlertRecord, ConditionResult } from '../../alert-catalog/built-in-types.ts'
 import type { ConditionAlertName } from '../../alert-catalog/table.ts'
 import { describeEvidence } from '../../evidence/observe.ts'
-import { count, durationText } from '../../phrase.ts'
-import { type OutletConflict, outletConflicts, remedyFor } from '../../power/outlet-conflicts.ts'
-import { cycleCountSuffix, whyNotCycled } from '../../recovery/recover.ts'
-import { modeOf } from '../../state/initial.ts'
+import { formatCount, formatDurationText } from '../../format.ts'
+import { getConflictRemedy, listOutletConflicts, type OutletConflict } from '../../power/outlet-conflicts.ts'
+import { describeRecoveryBlockers, formatCycleCountSuffix } from '../../recovery/recover.ts'
+import { getEffectiveMode } from '../../state/initial.ts'
 import type { HostPolicy } from '../../state/policy.ts'
 import type { LiveHostState } from '../../state/types.ts'
 import { elapsedMs } from '../../time.ts'
 import type { AlertContext } from './condition.ts'
-import { type Condition, isRaised, raisedDescriptionOf } from './condition.ts'
+import { type Condition, getRaisedDescription, isRaised } from './condition.ts'
 
 type HostAlertName = Extract<
   ConditionAlertName,
@@ -25,7 +25,7 @@ type HostAlertName = Extract<
   | 'OutletMissing'
 >
 
-type ChangeDetector = Condition['isTouched']
+type ChangeDetector = Condition['hasInputChanged']
 const powerControlChanged: ChangeDetector = (before, after) =>
   before.requests !== after.requests || before.outlets !== after.outlets || before.powerOutages !== after.powerOutages
 const hostRecordChanged: ChangeDetector = (before, after, host) => before.hosts[host] !== after.hosts[host]
@@ -46,7 +46,7 @@ const SEEN_ONLY_BY_PEERS_TEXT =
 
 export const hostConditions: Record<HostAlertName, Condition> = {
   ProxmoxHostDown: {
-    isTouched: healthChangedFrom('down'),
+    hasInputChanged: healthChangedFrom('down'),
     judge: unhealthyHostCheck((context, host, now) => {
       if (now?.verdict === 'wedged') return 'over'
       if (now?.verdict !== 'down') return 'unsure'
@@ -54,21 +54,21 @@ export const hostConditions: Record<HostAlertName, Condition> = {
     }),
     summary: (_context, host) => `${host} is down`,
     why(context, host) {
-      const { now } = hostStateOf(context, host)
-      return `No reply in ${count(now?.failures ?? 0, 'round')} (${describeProbeResults(now)}). ${describeRecovery(context, host)}`.trim()
+      const { now } = getHostState(context, host)
+      return `No reply in ${formatCount(now?.failures ?? 0, 'round')} (${describeProbeResults(now)}). ${describeRecovery(context, host)}`.trim()
     },
     end(context, host, record) {
-      const { now } = hostStateOf(context, host)
+      const { now } = getHostState(context, host)
       if (now?.verdict === 'wedged') {
         if (now.contradictedSince !== undefined)
           return `${host} is now considered wedged: it ${SEEN_ONLY_BY_PEERS_TEXT}.`
         return `${host} is now partly up: its kernel is responding again, but its services are not.`
       }
-      return `${host} is responding again after ${formatDowntime(context, record)}${cycleCountSuffix(context.state, host)}.`
+      return `${host} is responding again after ${formatDowntime(context, record)}${formatCycleCountSuffix(context.state, host)}.`
     },
   },
   ProxmoxHostWedged: {
-    isTouched: healthChangedFrom('wedged'),
+    hasInputChanged: healthChangedFrom('wedged'),
     judge: unhealthyHostCheck((context, host, now) => {
       if (now?.verdict === 'down') return 'over'
       if (now?.verdict !== 'wedged') return 'unsure'
@@ -76,21 +76,21 @@ export const hostConditions: Record<HostAlertName, Condition> = {
     }),
     summary: (_context, host) => `${host} is wedged`,
     why(context, host) {
-      const { now } = hostStateOf(context, host)
-      const signs =
+      const { now } = getHostState(context, host)
+      const symptoms =
         now?.contradictedSince === undefined
           ? 'Its kernel responds, but its services do not'
           : `It ${SEEN_ONLY_BY_PEERS_TEXT}`
-      return `${signs} (${describeProbeResults(now)}). ${describeRecovery(context, host)}`.trim()
+      return `${symptoms} (${describeProbeResults(now)}). ${describeRecovery(context, host)}`.trim()
     },
     end(context, host, record) {
-      if (hostStateOf(context, host).now?.verdict === 'down')
+      if (getHostState(context, host).now?.verdict === 'down')
         return `${host} is now down: its kernel has stopped responding too.`
-      return `${host} is healthy again after ${formatDowntime(context, record)}${cycleCountSuffix(context.state, host)}.`
+      return `${host} is healthy again after ${formatDowntime(context, record)}${formatCycleCountSuffix(context.state, host)}.`
     },
   },
   ProxmoxHostUnknown: {
-    isTouched: healthChanged,
+    hasInputChanged: healthChanged,
     judge: unhealthyHostCheck((context, _host, now) => {
       if (now === undefined) return 'unsure'
       if (now.verdict !== 'unknown') return 'over'
@@ -98,26 +98,27 @@ export const hostConditions: Record<HostAlertName, Condition> = {
     }),
     summary: (_context, host) => `The state of ${host} is unknown`,
     why: (context, host) =>
-      `Its probes have been inconclusive for ${count(hostStateOf(context, host).now?.unknownRounds ?? 0, 'round')} (${describeProbeResults(hostStateOf(context, host).now)}). It will not be power-cycled while its state is unknown.`,
+      `Its probes have been inconclusive for ${formatCount(getHostState(context, host).now?.unknownRounds ?? 0, 'round')} (${describeProbeResults(getHostState(context, host).now)}). It will not be power-cycled while its state is unknown.`,
     end: (context, host) =>
-      `Its probes are conclusive again: ${host} is ${hostStateOf(context, host).now?.verdict ?? 'being watched'}.`,
+      `Its probes are conclusive again: ${host} is ${getHostState(context, host).now?.verdict ?? 'being watched'}.`,
   },
   ProxmoxPowerCycleFailed: {
-    isTouched: (before, after, host) => before.operations !== after.operations || healthChanged(before, after, host),
+    hasInputChanged: (before, after, host) =>
+      before.operations !== after.operations || healthChanged(before, after, host),
     judge: unhealthyHostCheck((context, host, _now, record) => {
       if (!isRaised(record)) return 'over'
-      const operation = context.operationFor(host.name)
+      const operation = context.findActiveOperation(host.name)
       return operation !== undefined && operation.phase !== 'checking' ? 'over' : 'holds'
     }),
     summary: (_context, host) => `The power cycle of ${host} failed`,
-    why: (_context, _host, record) => raisedDescriptionOf(record),
+    why: (_context, _host, record) => getRaisedDescription(record),
     end: (context, host) =>
-      hostStateOf(context, host).now?.verdict === 'up'
+      getHostState(context, host).now?.verdict === 'up'
         ? `${host} is responding again.`
         : `${host} is being power-cycled again.`,
   },
   ProxmoxMaxPowerCycles: {
-    isTouched: (before, after, host) =>
+    hasInputChanged: (before, after, host) =>
       hostRecordChanged(before, after, host) || powerControlChanged(before, after, host),
     // A single reply does not prove that the host is healthy, so the alert keeps firing until power cycles are allowed
     // for the host again.
@@ -126,11 +127,11 @@ export const hostConditions: Record<HostAlertName, Condition> = {
     ),
     summary: (_context, host) => `Power cycles did not recover ${host}, so the watchdog has stopped trying`,
     why: (context, host) =>
-      `${hostStateOf(context, host).record?.lockout?.sentence ?? ''} When the host is fixed, run proxmox-watchdog lockout clear ${host}.`.trim(),
+      `${getHostState(context, host).record?.lockout?.sentence ?? ''} When the host is fixed, run proxmox-watchdog lockout clear ${host}.`.trim(),
     end: (_context, host) => `The lockout has been cleared, so ${host} can be power-cycled again.`,
   },
   ProxmoxRecoveryHeld: {
-    isTouched: healthChanged,
+    hasInputChanged: healthChanged,
     judge: unhealthyHostCheck((_context, _host, now) => {
       if (now === undefined || now.verdict === 'unknown') return 'unsure'
       if (now.refusedSince === undefined) return 'over'
@@ -140,44 +141,44 @@ export const hostConditions: Record<HostAlertName, Condition> = {
     }),
     summary: (_context, host) => `${host} is dead, and its recovery is blocked`,
     why(context, host) {
-      const { now } = hostStateOf(context, host)
+      const { now } = getHostState(context, host)
       const since =
-        now?.refusedSince === undefined ? '' : `Blocked for ${durationText(context.sinceMs(now.refusedSince))}: `
+        now?.refusedSince === undefined ? '' : `Blocked for ${formatDurationText(context.sinceMs(now.refusedSince))}: `
       return `${since}${describeRefusals(now)}`
     },
     end(context, host) {
-      if (hostStateOf(context, host).now?.verdict === 'up') return `${host} is responding again.`
-      if (context.operationFor(host) !== undefined)
+      if (getHostState(context, host).now?.verdict === 'up') return `${host} is responding again.`
+      if (context.findActiveOperation(host) !== undefined)
         return `The recovery of ${host} is no longer blocked: it is being power-cycled.`
       return `The recovery of ${host} is no longer blocked.`
     },
   },
   ProxmoxWouldPowerCycle: {
-    isTouched: (before, after, host) =>
+    hasInputChanged: (before, after, host) =>
       before.meta !== after.meta || hostRecordChanged(before, after, host) || healthChanged(before, after, host),
     judge: unhealthyHostCheck((context, host, now) => {
-      if (modeOf(context.state) === 'act') return 'over'
+      if (getEffectiveMode(context.state) === 'act') return 'over'
       const wouldCycles = context.state.hosts[host.name]?.outage?.wouldCycles ?? 0
       if (wouldCycles === 0) return 'over'
       return now === undefined || now.verdict === 'unknown' ? 'unsure' : 'holds'
     }),
     summary: (_context, host) => `DRY RUN: ${host} would be power-cycled`,
     why: (context, host) =>
-      `${host} is ${hostStateOf(context, host).now?.verdict ?? 'down'}, and only dry-run mode prevents a power cycle. Nothing was switched.`,
+      `${host} is ${getHostState(context, host).now?.verdict ?? 'down'}, and only dry-run mode prevents a power cycle. Nothing was switched.`,
     end: (context, host) =>
-      hostStateOf(context, host).now?.verdict === 'up'
+      getHostState(context, host).now?.verdict === 'up'
         ? `${host} is responding again.`
         : `${host} has not recovered, but dry-run mode is no longer blocking a power cycle.`,
   },
   OutletMappingSuspect: {
-    isTouched: hostRecordChanged,
+    hasInputChanged: hostRecordChanged,
     judge: (context, host) => {
       if (context.host(host) === undefined) return 'ended'
       return context.state.hosts[host]?.mappingSuspect === undefined ? 'over' : 'holds'
     },
     summary: (_context, host) => `${host} may be mapped to the wrong outlet`,
     why: (context, host) =>
-      `${hostStateOf(context, host).record?.mappingSuspect?.sentence ?? ''} ${host} will not be power-cycled until you run proxmox-watchdog outlets verify ${host}.`.trim(),
+      `${getHostState(context, host).record?.mappingSuspect?.sentence ?? ''} ${host} will not be power-cycled until you run proxmox-watchdog outlets verify ${host}.`.trim(),
     end: (_context, host) => `The outlet configured for ${host} is no longer flagged as possibly wrong.`,
   },
   OutletNameMismatch: outletMismatchCondition(
@@ -196,32 +197,34 @@ export const hostConditions: Record<HostAlertName, Condition> = {
 function outletMismatchCondition(
   code: OutletConflict['code'],
   summary: (host: string) => string,
-  end: (host: string) => string,
+  resolution: (host: string) => string,
 ): Condition {
-  const doubtOf = (context: AlertContext, name: string) => {
+  const findConflict = (context: AlertContext, name: string) => {
     const host = context.host(name)
-    return host === undefined ? undefined : outletConflicts(context.state, host).find((doubt) => doubt.code === code)
+    return host === undefined
+      ? undefined
+      : listOutletConflicts(context.state, host).find((conflict) => conflict.code === code)
   }
   return {
-    isTouched: (before, after, host) => before.pins !== after.pins || hostRecordChanged(before, after, host),
+    hasInputChanged: (before, after, host) => before.pins !== after.pins || hostRecordChanged(before, after, host),
     judge(context, host) {
       if (context.host(host) === undefined) return 'ended'
-      return doubtOf(context, host) === undefined ? 'over' : 'holds'
+      return findConflict(context, host) === undefined ? 'over' : 'holds'
     },
     summary: (_context, host) => summary(host),
-    why: (context, host) => `${doubtOf(context, host)?.sentence ?? ''} ${remedyFor(code, host)}`.trim(),
-    end: (_context, host) => end(host),
+    why: (context, host) => `${findConflict(context, host)?.sentence ?? ''} ${getConflictRemedy(code, host)}`.trim(),
+    end: (_context, host) => resolution(host),
   }
 }
 
 /** Wraps a check so that the alert ends if the host is taken out of service on purpose or is no longer configured. */
 function inServiceHostCheck(
-  judge: (context: AlertContext, host: HostPolicy, record: AlertRecord | undefined) => ConditionResult,
+  evaluate: (context: AlertContext, host: HostPolicy, record: AlertRecord | undefined) => ConditionResult,
 ) {
   return (context: AlertContext, name: string, record: AlertRecord | undefined): ConditionResult => {
     const host = context.host(name)
     if (host === undefined) return 'ended'
-    return context.isOutOfService(host) ? 'ended' : judge(context, host, record)
+    return context.isOutOfService(host) ? 'ended' : evaluate(context, host, record)
   }
 }
 
@@ -230,41 +233,41 @@ function inServiceHostCheck(
  * service.
  */
 function unhealthyHostCheck(
-  judge: (
+  evaluate: (
     context: AlertContext,
     host: HostPolicy,
-    now: LiveHostState | undefined,
+    hostState: LiveHostState | undefined,
     record: AlertRecord | undefined,
   ) => ConditionResult,
 ) {
   return inServiceHostCheck((context, host, record) => {
-    const now = context.state.hostsNow[host.name]
-    return now?.verdict === 'up' ? 'over' : judge(context, host, now, record)
+    const hostState = context.state.hostsNow[host.name]
+    return hostState?.verdict === 'up' ? 'over' : evaluate(context, host, hostState, record)
   })
 }
 
-function hostStateOf({ state }: AlertContext, host: string) {
+function getHostState({ state }: AlertContext, host: string) {
   return { now: state.hostsNow[host], record: state.hosts[host] }
 }
 
-function describeProbeResults(now: LiveHostState | undefined): string {
-  return describeEvidence(Object.values(now?.latest ?? {}))
+function describeProbeResults(hostState: LiveHostState | undefined): string {
+  return describeEvidence(Object.values(hostState?.latest ?? {}))
 }
 
 function describeRecovery(context: AlertContext, host: string): string {
-  const operation = context.operationFor(host)
+  const operation = context.findActiveOperation(host)
   if (operation?.phase === 'checking')
     return 'A power cycle is planned; the host will be probed once more before power is cut.'
   if (operation !== undefined) return 'A power cycle is under way.'
-  const why = describeRefusals(hostStateOf(context, host).now)
-  return why === '' ? '' : `It will not be power-cycled for now: ${why}`
+  const reason = describeRefusals(getHostState(context, host).now)
+  return reason === '' ? '' : `It will not be power-cycled for now: ${reason}`
 }
 
-function describeRefusals(now: LiveHostState | undefined): string {
-  return now === undefined ? '' : whyNotCycled(now.refusals, now)
+function describeRefusals(hostState: LiveHostState | undefined): string {
+  return hostState === undefined ? '' : describeRecoveryBlockers(hostState.refusals, hostState)
 }
 
 /** Formats the time from firing until the problem ended, excluding the delay before the alert resolves. */
 function formatDowntime({ now }: AlertContext, { since, overSince }: AlertRecord): string {
-  return durationText(elapsedMs(since, overSince ?? now))
+  return formatDurationText(elapsedMs(since, overSince ?? now))
 }

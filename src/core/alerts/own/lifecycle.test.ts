@@ -4,7 +4,7 @@ import { ahead, HOUR, MINUTE, SECOND } from '../../../../test/faces/clock.ts'
 import { hostNow } from '../../../../test/faces/situation.ts'
 import { type Announced, Rig } from '../../../../test/own-alerts/rig.ts'
 import { BUILT_IN_ALERTS } from '../../checks/catalog.ts'
-import { fingerprintOf } from '../fingerprint.ts'
+import { computeFingerprint } from '../fingerprint.ts'
 
 const isolated = (rig: Rig) => rig.round({ round: 200, isolatedSince: rig.now, referencesAnswer: false })
 const sees = (rig: Rig) => rig.round({ round: 201, isolatedSince: undefined, referencesAnswer: true })
@@ -106,7 +106,7 @@ describe('an alert', () => {
   test('an alert resolves with the labels that it fired with, even if its host has changed cluster', () => {
     const rig = new Rig()
     const fired = verdict(rig, 'down').only
-    expect(fired.fingerprint).toBe(fingerprintOf(fired.labels))
+    expect(fired.fingerprint).toBe(computeFingerprint(fired.labels))
     rig.reload({ hosts: rig.state.policy.hosts.map((host) => ({ ...host, cluster: 'garage' })) })
     verdict(rig, 'up')
     rig.pass(MINUTE)

@@ -1,17 +1,17 @@
-import type { AlertRecord } from '../../alert-catalog/own-types.ts'
+import type { AlertRecord } from '../../alert-catalog/built-in-types.ts'
 import type { ConditionAlertName } from '../../alert-catalog/table.ts'
 import type { AlertUpdate, Labels } from '../../alert-catalog/types.ts'
-import { durationText } from '../../phrase.ts'
-import { isTakenOver } from '../../power/managed-elsewhere.ts'
+import { formatDurationText } from '../../format.ts'
+import { isHostTargeted } from '../../power/managed-elsewhere.ts'
 import type { HostPolicy } from '../../state/policy.ts'
-import { requestsIn } from '../../state/rows.ts'
+import { listRequests } from '../../state/rows.ts'
 import type { State } from '../../state/types.ts'
-import { type At, later } from '../../time.ts'
-import { fingerprintOf } from '../fingerprint.ts'
+import { addMs, type Instant } from '../../time.ts'
+import { computeFingerprint } from '../fingerprint.ts'
+import { buildAlertLabels, buildFiringUpdate, buildResolvedUpdate, isAlertDisabled } from './build-update.ts'
 import type { AlertContext } from './condition.ts'
 import { targetDisplayName } from './condition.ts'
-import { conditionOf, type RegisteredCondition } from './conditions.ts'
-import { firingUpdate, isAlertDisabled, labelsOf, resolvedUpdate } from './update.ts'
+import { findAlertCondition, type RegisteredCondition } from './conditions.ts'
 
 /** An alert that resolves this many times within an hour is flapping, and keeps firing until it has stabilized. */
 const FLAP_THRESHOLD = 3
@@ -24,19 +24,19 @@ export type AlertTransitions = { readonly fired: AlertUpdate[]; readonly ended: 
 /** Makes an alert pending because its condition is true. It fires once its `forMs` has passed, which may be at once. */
 export function openAlert(context: AlertContext, name: ConditionAlertName, subject: string): void {
   const key = `${name}/${subject}`
-  const known = context.state.alerts[key]
-  if ((known !== undefined && known.state !== 'quiet') || isAlertDisabled(context, name)) return
-  context.draft.put('alerts', key, pendingAlertRecord(context, name, subject, known))
+  const existing = context.state.alerts[key]
+  if ((existing !== undefined && existing.state !== 'quiet') || isAlertDisabled(context, name)) return
+  context.draft.put('alerts', key, pendingAlertRecord(context, name, subject, existing))
 }
 
 function pendingAlertRecord(
   context: AlertContext,
   name: ConditionAlertName,
   subject: string,
-  known: AlertRecord | undefined,
+  existing: AlertRecord | undefined,
 ): AlertRecord {
-  const before = known === undefined ? {} : { resolvedAt: known.resolvedAt, fired: known.fired }
-  return { key: `${name}/${subject}`, name, subject, state: 'pending', since: context.now, ...before }
+  const history = existing === undefined ? {} : { resolvedAt: existing.resolvedAt, fired: existing.fired }
+  return { key: `${name}/${subject}`, name, subject, state: 'pending', since: context.now, ...history }
 }
 
 /** Records an explicit report that the alert's condition is true. */
@@ -48,57 +48,63 @@ export function raiseAlert(
   labels?: Labels,
 ): void {
   const key = `${name}/${subject}`
-  const known = context.state.alerts[key]
+  const existing = context.state.alerts[key]
   if (isAlertDisabled(context, name)) return
   const raised = { holds: true, sentence, ...(labels && { labels }) }
-  if (known === undefined || known.state === 'quiet') {
-    context.draft.put('alerts', key, { ...pendingAlertRecord(context, name, subject, known), raised })
-  } else if (known.raised?.holds !== true || (known.state === 'pending' && known.raised.sentence !== sentence)) {
-    context.draft.put('alerts', key, { ...known, raised })
+  if (existing === undefined || existing.state === 'quiet') {
+    context.draft.put('alerts', key, { ...pendingAlertRecord(context, name, subject, existing), raised })
+  } else if (
+    existing.raised?.holds !== true ||
+    (existing.state === 'pending' && existing.raised.sentence !== sentence)
+  ) {
+    context.draft.put('alerts', key, { ...existing, raised })
   }
 }
 
 /** Records an explicit report that the alert's condition is no longer true. `sentence` may be empty. */
 export function clearAlert(context: AlertContext, name: ConditionAlertName, subject: string, sentence: string): void {
-  const known = context.state.alerts[`${name}/${subject}`]
-  if (known?.raised?.holds !== true) return
-  context.draft.put('alerts', known.key, { ...known, raised: { holds: false, sentence } })
+  const existing = context.state.alerts[`${name}/${subject}`]
+  if (existing?.raised?.holds !== true) return
+  context.draft.put('alerts', existing.key, { ...existing, raised: { holds: false, sentence } })
 }
 
 /** Advances an alert through its life cycle: it may fire, resolve, or have its record deleted. */
-export function advanceAlert(context: AlertContext, record: AlertRecord, steps: AlertTransitions): void {
+export function advanceAlert(context: AlertContext, record: AlertRecord, transitions: AlertTransitions): void {
   if (record.state === 'quiet') return deleteExpiredRecord(context, record)
-  const known = conditionOf(record.name)
-  if (known === undefined) return
-  if (canSkipEvaluation(context, known, record)) return
-  const judged = isAlertDisabled(context, known.name) ? 'ended' : known.condition.judge(context, record.subject, record)
-  if (judged === 'unsure') return
+  const registered = findAlertCondition(record.name)
+  if (registered === undefined) return
+  if (canSkipEvaluation(context, registered, record)) return
+  const result = isAlertDisabled(context, registered.name)
+    ? 'ended'
+    : registered.condition.judge(context, record.subject, record)
+  if (result === 'unsure') return
   if (record.state === 'pending') {
-    if (judged === 'holds') fireAlertWhenDue(context, known, excludeGapFromPendingTime(context, record), steps)
-    else dropPendingAlertWhenDue(context, known, record, judged)
-  } else if (judged === 'holds') {
+    if (result === 'holds')
+      fireAlertWhenDue(context, registered, excludeGapFromPendingTime(context, record), transitions)
+    else dropPendingAlertWhenDue(context, registered, record, result)
+  } else if (result === 'holds') {
     if (record.overSince !== undefined) saveAlertRecord(context, { ...record, overSince: undefined })
-  } else if (judged === 'ended')
+  } else if (result === 'ended')
     resolveAlert(
       context,
-      known,
+      registered,
       { ...record, overSince: context.now },
-      describeWhyAlertEnded(context, known, record),
-      steps,
+      describeEndReason(context, registered, record),
+      transitions,
     )
-  else resolveAlertWhenDue(context, known, record, steps)
+  else resolveAlertWhenDue(context, registered, record, transitions)
 }
 
 /** Reports whether the alert is firing and nothing that could resolve it has changed in this decision. */
 function canSkipEvaluation(
-  { before, draft, isFreshStart }: AlertContext,
+  { before, draft, needsFullEvaluation }: AlertContext,
   { condition }: RegisteredCondition,
   record: AlertRecord,
 ): boolean {
-  if (record.state !== 'firing' || record.overSince !== undefined || isFreshStart) return false
+  if (record.state !== 'firing' || record.overSince !== undefined || needsFullEvaluation) return false
   const { state } = draft
-  const isSame = state.alerts === before.alerts || before.alerts[record.key] === record
-  return isSame && !condition.isTouched(before, state, record.subject)
+  const isUnchanged = state.alerts === before.alerts || before.alerts[record.key] === record
+  return isUnchanged && !condition.hasInputChanged(before, state, record.subject)
 }
 
 /**
@@ -108,7 +114,7 @@ function canSkipEvaluation(
 function excludeGapFromPendingTime(context: AlertContext, record: AlertRecord): AlertRecord {
   const { overSince, ...rest } = record
   if (overSince === undefined) return record
-  return { ...rest, since: later(context.now, context.sinceMs(overSince) - context.sinceMs(record.since)) }
+  return { ...rest, since: addMs(context.now, context.sinceMs(overSince) - context.sinceMs(record.since)) }
 }
 
 /**
@@ -119,81 +125,90 @@ function dropPendingAlertWhenDue(
   context: AlertContext,
   { alert }: RegisteredCondition,
   record: AlertRecord,
-  judged: 'over' | 'ended',
+  result: 'over' | 'ended',
 ): void {
-  const leftMs = alert.keepFiringMs - (record.overSince === undefined ? 0 : context.sinceMs(record.overSince))
-  if (alert.kind !== 'observed' || judged === 'ended' || leftMs <= 0) return dropPendingAlert(context, record)
+  const remainingMs = alert.keepFiringMs - (record.overSince === undefined ? 0 : context.sinceMs(record.overSince))
+  if (alert.kind !== 'observed' || result === 'ended' || remainingMs <= 0) return dropPendingAlert(context, record)
   if (record.overSince === undefined) saveAlertRecord(context, { ...record, overSince: context.now })
-  context.draft.wakeIn(leftMs)
+  context.draft.scheduleWakeIn(remainingMs)
 }
 
 function fireAlertWhenDue(
   context: AlertContext,
-  known: RegisteredCondition,
+  registered: RegisteredCondition,
   record: AlertRecord,
-  steps: AlertTransitions,
+  transitions: AlertTransitions,
 ): void {
-  const leftMs = known.alert.forMs - context.sinceMs(record.since)
-  if (leftMs > 0) {
+  const remainingMs = registered.alert.forMs - context.sinceMs(record.since)
+  if (remainingMs > 0) {
     if (context.state.alerts[record.key] !== record) saveAlertRecord(context, record)
-    return context.draft.wakeIn(leftMs)
+    return context.draft.scheduleWakeIn(remainingMs)
   }
-  const { name, condition } = known
-  const labels = { ...labelsOf(context, name, record.subject), ...record.raised?.labels }
-  const flapping = known.alert.everyTime !== true && isAlertFlapping(context, record)
+  const { name, condition } = registered
+  const labels = { ...buildAlertLabels(context, name, record.subject), ...record.raised?.labels }
+  const flapping = registered.alert.everyTime !== true && isAlertFlapping(context, record)
   const fired = {
     labels,
-    fingerprint: fingerprintOf(labels),
+    fingerprint: computeFingerprint(labels),
     summary: condition.summary(context, record.subject, record),
-    startsMs: startTimeOf(context, record),
+    startsMs: computeStartTimeMs(context, record),
   }
   saveAlertRecord(context, { ...record, state: 'firing', fired, ...(flapping ? { flapping } : {}) })
-  const why = condition.why(context, record.subject, record)
-  steps.fired.push(firingUpdate(fired, flapping ? `${why} ${FLAPPING_NOTE}` : why))
-  const { kind, severity } = known.alert
+  const description = condition.why(context, record.subject, record)
+  transitions.fired.push(buildFiringUpdate(fired, flapping ? `${description} ${FLAPPING_NOTE}` : description))
+  const { kind, severity } = registered.alert
   if (kind !== 'observed') return
-  context.draft.report('trouble-observed', why, { severity: severity === 'emergency' ? 'critical' : severity })
+  context.draft.report('trouble-observed', description, { severity: severity === 'emergency' ? 'critical' : severity })
 }
 
-const FLAPPING_NOTE = `It has flapped ${FLAP_THRESHOLD} times within an hour, so it will keep firing until it has been stable for ${durationText(FLAP_COOLDOWN_MS)}.`
+const FLAPPING_NOTE = `It has flapped ${FLAP_THRESHOLD} times within an hour, so it will keep firing until it has been stable for ${formatDurationText(FLAP_COOLDOWN_MS)}.`
 
 function isAlertFlapping(context: AlertContext, { resolvedAt = [] }: AlertRecord): boolean {
   return resolvedAt.filter((at) => context.sinceMs(at) < FLAP_WINDOW_MS).length >= FLAP_THRESHOLD
 }
 
 /** Returns the start time for a firing alert. It identifies the occurrence, so it must differ from the previous one. */
-function startTimeOf({ now }: AlertContext, { fired }: AlertRecord): number {
+function computeStartTimeMs({ now }: AlertContext, { fired }: AlertRecord): number {
   const nowMs = Math.round(now.wallMs)
   return fired?.startsMs === nowMs ? nowMs + 1 : nowMs
 }
 
 function resolveAlertWhenDue(
   context: AlertContext,
-  known: RegisteredCondition,
+  registered: RegisteredCondition,
   record: AlertRecord,
-  steps: AlertTransitions,
+  transitions: AlertTransitions,
 ): void {
-  const needMs = record.flapping === true ? FLAP_COOLDOWN_MS : known.alert.keepFiringMs
+  const delayMs = record.flapping === true ? FLAP_COOLDOWN_MS : registered.alert.keepFiringMs
   const overSince = record.overSince ?? context.now
-  const leftMs = needMs - context.sinceMs(overSince)
-  const over = { ...record, overSince }
-  if (leftMs <= 0) return resolveAlert(context, known, over, known.condition.end(context, record.subject, over), steps)
-  if (record.overSince === undefined) saveAlertRecord(context, over)
-  context.draft.wakeIn(leftMs)
+  const remainingMs = delayMs - context.sinceMs(overSince)
+  const clearedRecord = { ...record, overSince }
+  if (remainingMs <= 0)
+    return resolveAlert(
+      context,
+      registered,
+      clearedRecord,
+      registered.condition.end(context, record.subject, clearedRecord),
+      transitions,
+    )
+  if (record.overSince === undefined) saveAlertRecord(context, clearedRecord)
+  context.draft.scheduleWakeIn(remainingMs)
 }
 
 function resolveAlert(
   context: AlertContext,
-  known: RegisteredCondition,
+  registered: RegisteredCondition,
   record: AlertRecord,
-  sentence: string,
-  steps: AlertTransitions,
+  description: string,
+  transitions: AlertTransitions,
 ): void {
-  if (known.alert.kind === 'observed' && sentence !== '') context.draft.report('trouble-over', sentence)
+  if (registered.alert.kind === 'observed' && description !== '') context.draft.report('trouble-over', description)
   if (record.fired !== undefined) {
-    steps.ended.push(resolvedUpdate(record.fired, sentence, record.overSince?.wallMs ?? context.now.wallMs))
+    transitions.ended.push(
+      buildResolvedUpdate(record.fired, description, record.overSince?.wallMs ?? context.now.wallMs),
+    )
   }
-  if (known.alert.everyTime === true) context.draft.put('alerts', record.key, undefined)
+  if (registered.alert.everyTime === true) context.draft.put('alerts', record.key, undefined)
   else markRecentlyResolved(context, record, [...(record.resolvedAt ?? []), context.now].slice(-FLAP_THRESHOLD))
 }
 
@@ -206,7 +221,7 @@ function dropPendingAlert(context: AlertContext, record: AlertRecord): void {
 function markRecentlyResolved(
   context: AlertContext,
   { key, name, subject, fired }: AlertRecord,
-  resolvedAt: readonly At[],
+  resolvedAt: readonly Instant[],
 ): void {
   saveAlertRecord(context, {
     key,
@@ -228,7 +243,7 @@ function saveAlertRecord(context: AlertContext, record: AlertRecord): void {
   context.draft.put('alerts', record.key, record)
 }
 
-function describeWhyAlertEnded(
+function describeEndReason(
   context: AlertContext,
   { name, alert }: RegisteredCondition,
   { subject }: AlertRecord,
@@ -251,8 +266,8 @@ const OUT_OF_SERVICE_REASONS = {
 
 /** Describes why a host is out of service on purpose. */
 function outOfServiceReason(state: State, host: HostPolicy): string {
-  for (const { purpose, goal, target } of requestsIn(state.requests)) {
-    if (purpose === 'recovery' || !isTakenOver(host, new Set([target]))) continue
+  for (const { purpose, goal, target } of listRequests(state.requests)) {
+    if (purpose === 'recovery' || !isHostTargeted(host, new Set([target]))) continue
     if (goal === 'off' || (goal === 'hands-off' && purpose !== 'operator')) return OUT_OF_SERVICE_REASONS[purpose]
   }
   return 'switched off on purpose'

@@ -2,16 +2,16 @@ import type { NoticeName } from '../../alert-catalog/table.ts'
 import type { AlertUpdate, Labels } from '../../alert-catalog/types.ts'
 import { BUILT_IN_ALERTS } from '../../checks/catalog.ts'
 import type { EventCode } from '../../codes.ts'
-import { outletSubjectPhrase } from '../../power/arbiter.ts'
-import { hostsOnOutlet, outletOf } from '../../power/outlets.ts'
+import { formatOutletSubject } from '../../power/arbiter.ts'
+import { findOutletPolicy, hostsOnOutlet } from '../../power/outlets.ts'
 import type { PowerOperation } from '../../state/features/power.ts'
-import { operationsIn } from '../../state/rows.ts'
+import { listOperations } from '../../state/rows.ts'
 import type { Event } from '../../state/types.ts'
+import { buildAlertLabels, buildNoticeUpdate, isAlertDisabled } from './build-update.ts'
 import type { AlertContext } from './condition.ts'
 import { targetDisplayName } from './condition.ts'
 import { splitOutletKey } from './device-conditions.ts'
 import { hasCommittedPowerOff } from './operation-conditions.ts'
-import { isAlertDisabled, labelsOf, noticeUpdate } from './update.ts'
 
 /** The notice that is sent for each event code. */
 const NOTICE_BY_EVENT_CODE: Partial<Record<EventCode, NoticeName>> = {
@@ -60,7 +60,7 @@ const NOTICE_BY_EVENT_CODE: Partial<Record<EventCode, NoticeName>> = {
 }
 
 /** Returns the notices for the one-time events in this decision, including each power switch and its reason. */
-export function noticesOf(context: AlertContext): AlertUpdate[] | undefined {
+export function collectNotices(context: AlertContext): AlertUpdate[] | undefined {
   const { before } = context
   const { operations, outlets } = context.state
   if (context.draft.events.length === 0 && operations === before.operations && outlets === before.outlets)
@@ -73,13 +73,13 @@ export function noticesOf(context: AlertContext): AlertUpdate[] | undefined {
         context,
         notices,
         name,
-        noticeSubjectOf(event),
-        noticeMessageOf(context, event),
+        getNoticeSubject(event),
+        formatNoticeMessage(context, event),
         event.code,
         severityLabelOverride(event),
       )
   }
-  for (const operation of operationsIn(operations)) {
+  for (const operation of listOperations(operations)) {
     if (isCommittedPowerOff(operation) && !isCommittedPowerOff(before.operations[operation.id])) {
       addNotice(
         context,
@@ -122,13 +122,13 @@ function severityLabelOverride({ code, severity }: Event): Labels {
   return (code === 'update-ended' || code === 'proof-ended') && severity === 'warning' ? { severity } : {}
 }
 
-function noticeSubjectOf({ code, host, device, outlet, guest }: Event): string {
+function getNoticeSubject({ code, host, device, outlet, guest }: Event): string {
   if (code === 'person-switched-on') return `${device}/${outlet}`
   return guest ?? host ?? ''
 }
 
 /** Returns the event's message, and appends the reason of the power operation if the message lacks it. */
-function noticeMessageOf({ before }: AlertContext, { code, operation: id, sentence }: Event): string {
+function formatNoticeMessage({ before }: AlertContext, { code, operation: id, sentence }: Event): string {
   const operation = code === 'switched-on' && id !== undefined ? before.operations[id] : undefined
   return operation === undefined ? sentence : `${sentence} Reason: ${operation.reason}.`
 }
@@ -138,8 +138,8 @@ function isCommittedPowerOff(operation: PowerOperation | undefined): boolean {
 }
 
 function describePowerOff({ state }: AlertContext, operation: PowerOperation): string {
-  const by = state.requests[operation.request.id]?.by ?? operation.purpose
-  return `${outletSubjectPhrase(operation)} being turned off at the request of ${by}: ${operation.reason}.`
+  const requester = state.requests[operation.request.id]?.by ?? operation.purpose
+  return `${formatOutletSubject(operation)} being turned off at the request of ${requester}: ${operation.reason}.`
 }
 
 /** Adds notices for outlets that were turned off manually. Outlets that are not configured are ignored. */
@@ -149,12 +149,12 @@ function addManualSwitchNotices(context: AlertContext, notices: AlertUpdate[]): 
     if (collection !== 'outlets' || before.outlets[key]?.manuallyOffSince !== undefined) continue
     if (context.state.outlets[key]?.manuallyOffSince === undefined) continue
     const host = hostsOnOutlet(context.state, splitOutletKey(key))[0]?.name
-    if (host === undefined && outletOf(context.state, splitOutletKey(key)) === undefined) continue
+    if (host === undefined && findOutletPolicy(context.state, splitOutletKey(key)) === undefined) continue
     // Tripped outlets are reported by the OutletTripped alert instead.
     if (context.state.outlets[key]?.tripped !== undefined) continue
-    const of = host === undefined ? '' : ` of ${host}`
-    const why = `Outlet ${key}${of} was turned off by someone else. The watchdog will leave it off.`
-    addNotice(context, notices, 'OutletSwitchedByPerson', key, why, 'person-switched-off')
+    const hostSuffix = host === undefined ? '' : ` of ${host}`
+    const message = `Outlet ${key}${hostSuffix} was turned off by someone else. The watchdog will leave it off.`
+    addNotice(context, notices, 'OutletSwitchedByPerson', key, message, 'person-switched-off')
   }
 }
 
@@ -163,18 +163,18 @@ function addNotice(
   notices: AlertUpdate[],
   name: NoticeName,
   subject: string,
-  sentence: string,
+  message: string,
   code: EventCode,
   severity: Labels = {},
 ): void {
   if (isAlertDisabled(context, name)) return
-  const labels = withHostLabels(context, name, subject, { ...labelsOf(context, name, subject), ...severity })
+  const labels = withHostLabels(context, name, subject, { ...buildAlertLabels(context, name, subject), ...severity })
   let atMs = Math.round(context.now.wallMs)
-  const made = noticeUpdate(labels, SUMMARIES[name](subject, sentence, code), sentence, atMs)
+  const notice = buildNoticeUpdate(labels, SUMMARY_FORMATTERS[name](subject, message, code), message, atMs)
   // Two notices with the same fingerprint and start time would be treated as duplicates, so each needs its own start
   // time.
-  while (notices.some(({ fingerprint, startsMs }) => fingerprint === made.fingerprint && startsMs === atMs)) atMs += 1
-  notices.push({ ...made, startsMs: atMs })
+  while (notices.some(({ fingerprint, startsMs }) => fingerprint === notice.fingerprint && startsMs === atMs)) atMs += 1
+  notices.push({ ...notice, startsMs: atMs })
 }
 
 function withHostLabels(context: AlertContext, name: NoticeName, subject: string, labels: Labels): Labels {
@@ -186,12 +186,12 @@ function withHostLabels(context: AlertContext, name: NoticeName, subject: string
 const MAX_SUMMARY_LENGTH = 120
 
 /** Returns the first clause of a message, shortened for use as a summary. */
-function firstClauseOf(sentence: string): string {
-  const first = sentence.split(/[:.](?: |$)/)[0] ?? sentence
+function extractFirstClause(message: string): string {
+  const first = message.split(/[:.](?: |$)/)[0] ?? message
   return first.length <= MAX_SUMMARY_LENGTH ? first : `${first.slice(0, MAX_SUMMARY_LENGTH - 1)}…`
 }
 
-const SUMMARIES: Record<NoticeName, (subject: string, sentence: string, code: EventCode) => string> = {
+const SUMMARY_FORMATTERS: Record<NoticeName, (subject: string, message: string, code: EventCode) => string> = {
   ProxmoxSwitchedOff: (target) => `${targetDisplayName(target)} is being switched off on request`,
   ProxmoxSwitchedOn: (target) => `${targetDisplayName(target)} is switched on`,
   ProxmoxPowerCycleCutShort: (target) => `The power operation on ${targetDisplayName(target)} was cut short`,
@@ -203,25 +203,25 @@ const SUMMARIES: Record<NoticeName, (subject: string, sentence: string, code: Ev
   ProxmoxNetworkCardResetFailed: (host) => `${host} could not recover a hung network card`,
   ProxmoxNetworkRescued: (host) => `${host} lost a network address and restored it`,
   ProxmoxNetworkRescueFailed: (host) => `${host} lost a network address and could not restore it`,
-  OutletSwitchedByPerson: (outlet, _sentence, code) =>
+  OutletSwitchedByPerson: (outlet, _message, code) =>
     `Outlet ${outlet} was switched ${code === 'person-switched-on' ? 'on' : 'off'} by someone else`,
-  ImageMissing: (_, sentence) => firstClauseOf(sentence),
-  ImageUpdateAvailable: (_, sentence) => firstClauseOf(sentence),
-  ImageCheckIncomplete: (_, sentence) => firstClauseOf(sentence),
-  ProxmoxGuestReset: (_, sentence) => firstClauseOf(sentence),
-  GuestPatchingFinished: (_, sentence) => firstClauseOf(sentence),
-  GuestPatchingFailed: (_, sentence) => firstClauseOf(sentence),
+  ImageMissing: (_, message) => extractFirstClause(message),
+  ImageUpdateAvailable: (_, message) => extractFirstClause(message),
+  ImageCheckIncomplete: (_, message) => extractFirstClause(message),
+  ProxmoxGuestReset: (_, message) => extractFirstClause(message),
+  GuestPatchingFinished: (_, message) => extractFirstClause(message),
+  GuestPatchingFailed: (_, message) => extractFirstClause(message),
   WatchdogLate: () => 'The watchdog is running behind schedule',
-  PowerFailure: (_, sentence) => firstClauseOf(sentence),
-  PowerFailureStage: (_, sentence) => firstClauseOf(sentence),
-  PowerFailureHost: (host, _sentence, code) =>
+  PowerFailure: (_, message) => extractFirstClause(message),
+  PowerFailureStage: (_, message) => extractFirstClause(message),
+  PowerFailureHost: (host, _message, code) =>
     code === 'power-node-back'
       ? `${host} is back after the power failure`
       : `${host} is being shut down because of a power failure`,
-  PowerFailureTrouble: (_, sentence) => firstClauseOf(sentence),
-  UpdateEnded: (_, sentence) => firstClauseOf(sentence),
-  ProxmoxRecoveryTestEnded: (_, sentence) => firstClauseOf(sentence),
+  PowerFailureTrouble: (_, message) => extractFirstClause(message),
+  UpdateEnded: (_, message) => extractFirstClause(message),
+  ProxmoxRecoveryTestEnded: (_, message) => extractFirstClause(message),
   PowerFailureOver: () => 'The power failure is over',
-  UpsForcedShutdown: (_, sentence) => firstClauseOf(sentence),
-  UpsForcedShutdownLatched: (_, sentence) => firstClauseOf(sentence),
+  UpsForcedShutdown: (_, message) => extractFirstClause(message),
+  UpsForcedShutdownLatched: (_, message) => extractFirstClause(message),
 }

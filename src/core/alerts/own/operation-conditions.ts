@@ -1,11 +1,11 @@
 import type { ConditionAlertName } from '../../alert-catalog/table.ts'
 import type { EventCode } from '../../codes.ts'
-import { durationText } from '../../phrase.ts'
-import { outletSubjectPhrase } from '../../power/arbiter.ts'
-import { isProofCut, outletList, type PowerOperation } from '../../state/features/power.ts'
-import { reached } from '../../time.ts'
+import { formatDurationText } from '../../format.ts'
+import { formatOutletSubject } from '../../power/arbiter.ts'
+import { formatOutletList, isRecoveryTestCut, type PowerOperation } from '../../state/features/power.ts'
+import { isReached } from '../../time.ts'
 import type { AlertContext } from './condition.ts'
-import { type Condition, isRaised, raisedDescriptionOf, targetDisplayName } from './condition.ts'
+import { type Condition, getRaisedDescription, isRaised, targetDisplayName } from './condition.ts'
 
 /**
  * The prefix of the alert subject for an outlet that was left off and whose device has been removed from the
@@ -28,35 +28,38 @@ type OperationAlertName = Extract<ConditionAlertName, 'ProxmoxPowerCycle' | 'Pro
 
 export const operationConditions: Record<OperationAlertName, Condition> = {
   ProxmoxPowerCycle: {
-    isTouched: (before, after) => before.operations !== after.operations,
+    hasInputChanged: (before, after) => before.operations !== after.operations,
     judge: (context, target) => {
-      const operation = context.operationFor(target)
+      const operation = context.findActiveOperation(target)
       // The power cut in a recovery test is planned work on a drained host, so it must not page anyone.
-      if (operation === undefined || isProofCut(operation)) return 'over'
+      if (operation === undefined || isRecoveryTestCut(operation)) return 'over'
       return isRealPowerCycle(operation) && hasCommittedPowerOff(operation) ? 'holds' : 'over'
     },
     // The summary has no verb, because it is shown both while the alert fires and after it resolves.
     summary: (_context, target) => `Power cycle of ${targetDisplayName(target)}`,
     why(context, target) {
-      const operation = context.operationFor(target)
+      const operation = context.findActiveOperation(target)
       if (operation === undefined) return ''
       const { state } = context
       const cycles = operation.purpose === 'recovery' ? state.hosts[target]?.outage?.cycles : undefined
       const count = cycles === undefined ? '' : ` (cycle ${cycles} of ${state.policy.maxCyclesPerOutage})`
-      return `${outletSubjectPhrase(operation)} being turned off for ${durationText(operation.holdMs)}${count}${describeRequester(context, operation)}: ${operation.reason}.`
+      return `${formatOutletSubject(operation)} being turned off for ${formatDurationText(operation.holdMs)}${count}${describeRequester(context, operation)}: ${operation.reason}.`
     },
     end(context, target) {
-      const word = operationEndMessage(context, target) ?? `The power cycle of ${targetDisplayName(target)} is over.`
-      const early = Object.values(context.before.operations).find((operation) => operation.target === target)?.aborted
-      return early === undefined ? word : `${word} It was cut short: ${early.sentence}`
+      const message = operationEndMessage(context, target) ?? `The power cycle of ${targetDisplayName(target)} is over.`
+      const abortReason = Object.values(context.before.operations).find(
+        (operation) => operation.target === target,
+      )?.aborted
+      return abortReason === undefined ? message : `${message} It was cut short: ${abortReason.sentence}`
     },
   },
   ProxmoxOutletNotOn: {
-    isTouched: (before, after) => before.operations !== after.operations || before.devicesNow !== after.devicesNow,
+    hasInputChanged: (before, after) =>
+      before.operations !== after.operations || before.devicesNow !== after.devicesNow,
     judge(context, subject, record) {
       if (subject.startsWith(ORPHANED_OUTLET_PREFIX))
         return isRaised(record) && !isOrphanedOutletOn(context, subject) ? 'holds' : 'over'
-      const operation = context.operationFor(subject)
+      const operation = context.findActiveOperation(subject)
       return operation !== undefined && isPowerOnOverdue(context, operation) ? 'holds' : 'over'
     },
     summary(_context, subject) {
@@ -68,18 +71,22 @@ export const operationConditions: Record<OperationAlertName, Condition> = {
         : `Outlet ${key} must be turned on by hand`
     },
     why(context, subject, record) {
-      if (subject.startsWith(ORPHANED_OUTLET_PREFIX)) return raisedDescriptionOf(record)
-      const operation = context.operationFor(subject)
+      if (subject.startsWith(ORPHANED_OUTLET_PREFIX)) return getRaisedDescription(record)
+      const operation = context.findActiveOperation(subject)
       if (operation === undefined) return ''
-      const off = operation.outlets.filter(({ step }) => step !== 'on')
-      const why = off.find(({ lastError }) => lastError !== undefined)?.lastError?.sentence ?? 'The power is still off.'
+      const pendingOutlets = operation.outlets.filter(({ step }) => step !== 'on')
+      const errorMessage =
+        pendingOutlets.find(({ lastError }) => lastError !== undefined)?.lastError?.sentence ??
+        'The power is still off.'
       const since =
-        operation.turningOnSince === undefined ? '' : ` for ${durationText(context.sinceMs(operation.turningOnSince))}`
-      return `The watchdog turned off ${outletList(off)} and has been trying to restore power${since}: ${why} The watchdog keeps trying. Turn it on by hand.`
+        operation.turningOnSince === undefined
+          ? ''
+          : ` for ${formatDurationText(context.sinceMs(operation.turningOnSince))}`
+      return `The watchdog turned off ${formatOutletList(pendingOutlets)} and has been trying to restore power${since}: ${errorMessage} The watchdog keeps trying. Turn it on by hand.`
     },
     end(context, subject) {
       if (subject.startsWith(ORPHANED_OUTLET_PREFIX)) return 'No outlet is waiting to be turned on any more.'
-      const operation = context.operationFor(subject)
+      const operation = context.findActiveOperation(subject)
       if (operation?.kind === 'off')
         return `${targetDisplayName(subject)} will stay off as requested: ${operation.reason}.`
       return (
@@ -109,16 +116,16 @@ export function isPowerOnOverdue(context: AlertContext, operation: PowerOperatio
   if (operation.onFailureReported === true || operation.phase === 'stuck') return true
   if (operation.mustBeOnBy === undefined || operation.turningOnSince === undefined || !hasCommittedPowerOff(operation))
     return false
-  if (!reached(operation.mustBeOnBy, context.now)) return false
-  const leftMs = POWER_ON_RETRY_GRACE_MS - context.sinceMs(operation.turningOnSince)
-  if (leftMs > 0) context.draft.wakeIn(leftMs)
-  return leftMs <= 0
+  if (!isReached(operation.mustBeOnBy, context.now)) return false
+  const remainingMs = POWER_ON_RETRY_GRACE_MS - context.sinceMs(operation.turningOnSince)
+  if (remainingMs > 0) context.draft.scheduleWakeIn(remainingMs)
+  return remainingMs <= 0
 }
 
 function isOrphanedOutletOn(context: AlertContext, subject: string): boolean {
   const [device = '', ...outlet] = subject.slice(ORPHANED_OUTLET_PREFIX.length).split('/')
-  const now = context.state.devicesNow[device]
-  return now?.identityOk === true && now.readings[outlet.join('/')]?.state === 'on'
+  const deviceState = context.state.devicesNow[device]
+  return deviceState?.identityOk === true && deviceState.readings[outlet.join('/')]?.state === 'on'
 }
 
 function describeRequester({ state }: AlertContext, operation: PowerOperation): string {

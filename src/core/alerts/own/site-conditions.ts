@@ -1,13 +1,13 @@
-import type { AlertRecord } from '../../alert-catalog/own-types.ts'
+import type { AlertRecord } from '../../alert-catalog/built-in-types.ts'
 import type { ConditionAlertName, ObservedAlertName } from '../../alert-catalog/table.ts'
 import { CHECK_ALERTS, checkAlertSummary } from '../../checks/catalog.ts'
 import { guestTitleFromDescription } from '../../checks/frame/labels.ts'
+import { formatDurationText, formatList } from '../../format.ts'
 import { stormLimit, unresponsiveHostNames } from '../../guards/storm.ts'
-import { durationText, list } from '../../phrase.ts'
-import { metaOf, roundOf } from '../../state/initial.ts'
-import { policyIndex } from '../../state/policy-index.ts'
+import { getMeta, getRoundState } from '../../state/initial.ts'
+import { getPolicyIndex } from '../../state/policy-index.ts'
 import { elapsedMs } from '../../time.ts'
-import { type Condition, ignoreStateChanges, isRaised, raisedDescriptionOf } from './condition.ts'
+import { type Condition, getRaisedDescription, ignoreStateChanges, isRaised } from './condition.ts'
 
 type SiteAlertName = Extract<
   ConditionAlertName,
@@ -20,29 +20,29 @@ type SiteAlertName = Extract<
   | 'WatchdogHttpUnavailable'
 >
 
-const roundChanged: Condition['isTouched'] = (before, after) => before.roundNow !== after.roundNow
+const roundChanged: Condition['hasInputChanged'] = (before, after) => before.roundNow !== after.roundNow
 
 export const siteConditions: Record<SiteAlertName, Condition> = {
   ProxmoxStorm: {
-    isTouched: roundChanged,
+    hasInputChanged: roundChanged,
     judge({ state, now }, cluster) {
-      const round = roundOf(state)
+      const round = getRoundState(state)
       if (round.storms[cluster] !== undefined) return 'holds'
-      if (!policyIndex(state.policy).clusters.has(cluster)) return 'ended'
+      if (!getPolicyIndex(state.policy).clusters.has(cluster)) return 'ended'
       // Mass host failures are not detected during the startup grace period, so the alert must not resolve then.
       return elapsedMs(round.graceFrom, now) < state.policy.startupGraceMs ? 'unsure' : 'over'
     },
     summary: (_context, cluster) => `Too many hosts in ${cluster} are not responding`,
     why({ state }, cluster) {
       const names = unresponsiveHostNames(state, cluster)
-      return `${names.length} hosts are not responding (${list(names.slice(0, 6))}), and the limit is ${stormLimit(state, cluster)}. This suggests a common cause such as a network failure, so power cycles are suspended. If the reference targets stay reachable, one host will be power-cycled as a test after ${durationText(state.policy.stormCanaryAfterMs)}.`
+      return `${names.length} hosts are not responding (${formatList(names.slice(0, 6))}), and the limit is ${stormLimit(state, cluster)}. This suggests a common cause such as a network failure, so power cycles are suspended. If the reference targets stay reachable, one host will be power-cycled as a test after ${formatDurationText(state.policy.stormCanaryAfterMs)}.`
     },
     end: (_context, cluster) => `Enough hosts in ${cluster} are responding again, so power cycles can resume.`,
   },
   WatchdogSelfIsolated: {
-    isTouched: roundChanged,
+    hasInputChanged: roundChanged,
     judge({ state }) {
-      const { isolatedSince, referencesAnswer } = roundOf(state)
+      const { isolatedSince, referencesAnswer } = getRoundState(state)
       if (isolatedSince !== undefined) return 'holds'
       return referencesAnswer === true ? 'over' : 'unsure'
     },
@@ -51,33 +51,33 @@ export const siteConditions: Record<SiteAlertName, Condition> = {
     end: () => 'The reference targets are reachable again.',
   },
   WatchdogStateStore: {
-    isTouched: roundChanged,
-    judge: ({ state }) => (roundOf(state).storeOk ? 'over' : 'holds'),
+    hasInputChanged: roundChanged,
+    judge: ({ state }) => (getRoundState(state).storeOk ? 'over' : 'holds'),
     summary: () => 'The watchdog cannot save its state',
     why: ({ draft }) =>
       `${draft.events.findLast(({ code }) => code === 'store-unavailable')?.sentence ?? ''} No new power cycles will start, but outlets that are off will still be turned back on.`.trim(),
     end: () => 'The state database is writable again.',
   },
   WatchdogDryRunForced: {
-    isTouched: (before, after) => before.meta !== after.meta,
-    judge: ({ state }) => (metaOf(state).forcedDryRun === undefined ? 'over' : 'holds'),
+    hasInputChanged: (before, after) => before.meta !== after.meta,
+    judge: ({ state }) => (getMeta(state).forcedDryRun === undefined ? 'over' : 'holds'),
     summary: () => 'Automatic switching is suspended until an operator resumes it',
     why: ({ state }) =>
-      `${metaOf(state).forcedDryRun ?? ''} Check the outlets, then run proxmox-watchdog resume.`.trim(),
+      `${getMeta(state).forcedDryRun ?? ''} Check the outlets, then run proxmox-watchdog resume.`.trim(),
     end: () => 'An operator has resumed automatic switching.',
   },
   WatchdogProbeBroken: {
-    isTouched: roundChanged,
+    hasInputChanged: roundChanged,
     judge({ state }, probe) {
-      const { round, brokenChannels } = roundOf(state)
+      const { round, brokenChannels } = getRoundState(state)
       if (brokenChannels.includes(probe)) return 'holds'
       return round === 0 ? 'unsure' : 'over'
     },
     summary: (_context, probe) => `The probe ${probe} is not working`,
     why({ state }, probe) {
-      const seen = Object.values(state.hostsNow).find(({ latest }) => latest[probe]?.says === 'probe-broken')
-      const why = seen?.latest[probe]?.detail
-      return `${why === undefined ? '' : `Error: ${why}. `}Hosts that use this probe will not be power-cycled until it works again.`
+      const affectedHost = Object.values(state.hostsNow).find(({ latest }) => latest[probe]?.says === 'probe-broken')
+      const detail = affectedHost?.latest[probe]?.detail
+      return `${detail === undefined ? '' : `Error: ${detail}. `}Hosts that use this probe will not be power-cycled until it works again.`
     },
     end: (_context, probe) => `The probe ${probe} is working again.`,
   },
@@ -99,13 +99,13 @@ const checkConditions = Object.fromEntries(
       ),
       // An earlier version may have stored a description that already has the advice.
       why: (_context, _subject, record) =>
-        `${asSentence(raisedDescriptionOf(record).replace(` ${firstStep}`, ''))} ${firstStep}`,
+        `${ensureFullStop(getRaisedDescription(record).replace(` ${firstStep}`, ''))} ${firstStep}`,
     },
   ]),
 )
 
 /** Adds a full stop to a description that ends with an error text from Proxmox. */
-function asSentence(text: string): string {
+function ensureFullStop(text: string): string {
   return /[.!?]$/.test(text) ? text : `${text}.`
 }
 
@@ -148,13 +148,17 @@ export const observedConditions: Record<ObservedAlertName, Condition> = {
 }
 
 /** Builds a condition that is raised and cleared explicitly. `end` is the default description of the resolution. */
-function raisedCondition(summary: string | ((subject: string, description: string) => string), end: string): Condition {
+function raisedCondition(
+  summary: string | ((subject: string, description: string) => string),
+  defaultResolution: string,
+): Condition {
   return {
-    isTouched: ignoreStateChanges,
+    hasInputChanged: ignoreStateChanges,
     judge: (_context, _subject, record) => (isRaised(record) ? 'holds' : 'over'),
     summary: (_context, subject, record) =>
-      typeof summary === 'string' ? summary : summary(subject, raisedDescriptionOf(record)),
-    why: (_context, _subject, record) => raisedDescriptionOf(record),
-    end: (_context, _subject, record: AlertRecord) => (isRaised(record) ? end : raisedDescriptionOf(record) || end),
+      typeof summary === 'string' ? summary : summary(subject, getRaisedDescription(record)),
+    why: (_context, _subject, record) => getRaisedDescription(record),
+    end: (_context, _subject, record: AlertRecord) =>
+      isRaised(record) ? defaultResolution : getRaisedDescription(record) || defaultResolution,
   }
 }

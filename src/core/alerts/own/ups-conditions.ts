@@ -1,21 +1,21 @@
-import type { ConditionResult } from '../../alert-catalog/own-types.ts'
+import type { ConditionResult } from '../../alert-catalog/built-in-types.ts'
 import type { ConditionAlertName } from '../../alert-catalog/table.ts'
 import type { EventCode } from '../../codes.ts'
-import { durationText, list } from '../../phrase.ts'
+import { formatDurationText, formatList } from '../../format.ts'
 import {
   activePowerOutage,
+  findUpsUnitPolicy,
+  getPowerSource,
+  getStatusReading,
+  getUpsUnblockReason,
   hasFreshStatus,
-  powerSourceOf,
   reportsOutputOff,
-  statusReadingOf,
-  upsPolicyOf,
-  whyUpsNoLongerBlocks,
 } from '../../queries/supply.ts'
 import type { HostProgress, LiveUpsState } from '../../state/features/ups.ts'
 import type { State } from '../../state/types.ts'
 import type { UpsUnitPolicy } from '../../state/ups-policy.ts'
 import { UPS_PROBLEMS, type UpsProblem } from '../../ups/battery/units.ts'
-import { budgetRisk, planRisks } from '../../ups/risks.ts'
+import { budgetRisk, listPlanRisks } from '../../ups/risks.ts'
 import type { AlertContext, Condition } from './condition.ts'
 
 type PowerAlertName = Extract<
@@ -23,57 +23,57 @@ type PowerAlertName = Extract<
   `Power${'NodeNotOff' | 'HostNotBack' | 'ReturnStuck' | 'PlanImpossible'}` | `Ups${string}`
 >
 
-const upsChanged: Condition['isTouched'] = (before, after) =>
+const upsChanged: Condition['hasInputChanged'] = (before, after) =>
   before.upsUnits !== after.upsUnits || before.upsNow !== after.upsNow
-const outagesChanged: Condition['isTouched'] = (before, after) => before.powerOutages !== after.powerOutages
+const outagesChanged: Condition['hasInputChanged'] = (before, after) => before.powerOutages !== after.powerOutages
 /**
  * Evaluating the power failure plan is expensive, so it is done only when a cluster changes and not on every UPS poll.
  */
-const powerSitesChanged: Condition['isTouched'] = (before, after) => before.powerSites !== after.powerSites
+const powerSitesChanged: Condition['hasInputChanged'] = (before, after) => before.powerSites !== after.powerSites
 
 export const upsConditions: Record<PowerAlertName, Condition> = {
   UpsOnBattery: {
-    isTouched: upsChanged,
+    hasInputChanged: upsChanged,
     judge: upsCheck((context, unit) => {
-      const supply = powerSourceOf(context.state, unit, context.now)
+      const supply = getPowerSource(context.state, unit, context.now)
       if (supply === 'battery') return 'holds'
-      return supply === 'mains' || whyUpsNoLongerBlocks(context.state, unit, context.now) !== undefined
+      return supply === 'mains' || getUpsUnblockReason(context.state, unit, context.now) !== undefined
         ? 'over'
         : 'unsure'
     }),
     summary: (_context, ups) => `UPS ${ups} is on battery`,
-    why: ({ state }, ups) => `It powers ${hostsPoweredBy(state, ups)}.${describeBatteryLeft(state, ups)}`,
+    why: ({ state }, ups) => `It powers ${describePoweredHosts(state, ups)}.${describeRemainingBattery(state, ups)}`,
     end({ state }, ups) {
-      const isSaid = state.upsNow[ups]?.heard?.status.includes('OL') === true
-      return isSaid ? `UPS ${ups} is on mains again.` : `UPS ${ups} is no longer on battery.`
+      const reportsOnline = state.upsNow[ups]?.heard?.status.includes('OL') === true
+      return reportsOnline ? `UPS ${ups} is on mains again.` : `UPS ${ups} is no longer on battery.`
     },
   },
   UpsLowBattery: {
-    isTouched: upsChanged,
+    hasInputChanged: upsChanged,
     judge: upsCheck(({ state }, { name }) => (state.upsUnits[name]?.low === true ? 'holds' : 'over')),
     summary: (_context, ups) => `The battery of UPS ${ups} is low`,
-    why: ({ state }, ups) => `It powers ${hostsPoweredBy(state, ups)}.${describeBatteryLeft(state, ups)}`,
+    why: ({ state }, ups) => `It powers ${describePoweredHosts(state, ups)}.${describeRemainingBattery(state, ups)}`,
     end: (_context, ups) => `The battery of UPS ${ups} is no longer low.`,
   },
   UpsNotHeard: {
-    isTouched: upsChanged,
+    hasInputChanged: upsChanged,
     // A separate alert covers a UPS that reports its output as off.
-    judge: upsCheck(({ state, now }, unit, known) =>
-      hasFreshStatus(state, unit, now) || reportsOutputOff(known) ? 'over' : 'holds',
+    judge: upsCheck(({ state, now }, unit, upsState) =>
+      hasFreshStatus(state, unit, now) || reportsOutputOff(upsState) ? 'over' : 'holds',
     ),
     summary: (_context, ups) => `UPS ${ups} is not responding`,
     why({ state, now }, ups) {
       const unit = state.policy.ups?.units.find(({ name }) => name === ups)
-      const isOnBattery = unit !== undefined && powerSourceOf(state, unit, now) === 'battery'
-      const counts = isOnBattery
+      const isOnBattery = unit !== undefined && getPowerSource(state, unit, now) === 'battery'
+      const assumption = isOnBattery
         ? ' It was on battery when it last responded, so the watchdog assumes that it still is.'
         : ''
-      return `${state.upsNow[ups]?.reading.sentence ?? 'It has never responded.'}${counts}`
+      return `${state.upsNow[ups]?.reading.sentence ?? 'It has never responded.'}${assumption}`
     },
     end: (_context, ups) => `UPS ${ups} is responding again.`,
   },
   UpsLoginRefused: {
-    isTouched: upsChanged,
+    hasInputChanged: upsChanged,
     judge: upsCheck((_context, _unit, { reading }) => {
       if (reading.loginRefused !== undefined) return 'holds'
       return reading.hearing === 'heard' ? 'over' : 'unsure'
@@ -102,19 +102,19 @@ export const upsConditions: Record<PowerAlertName, Condition> = {
     'The UPS no longer reports a failed self-test.',
   ),
   UpsBudgetTooSmall: {
-    isTouched: powerSitesChanged,
+    hasInputChanged: powerSitesChanged,
     judge: upsCheck((context, unit) => {
       const { state, now } = context
       // While the UPS is on battery, the power failure plan itself takes the remaining runtime into account.
-      if (powerSourceOf(state, unit, now) !== 'mains' || !hasFreshStatus(state, unit, now)) return 'unsure'
-      return runtimeShortfallOf(state, unit.name) === undefined ? 'over' : 'holds'
+      if (getPowerSource(state, unit, now) !== 'mains' || !hasFreshStatus(state, unit, now)) return 'unsure'
+      return describeRuntimeShortfall(state, unit.name) === undefined ? 'over' : 'holds'
     }),
     summary: (_context, ups) => `The battery of UPS ${ups} would not last through a shutdown`,
-    why: ({ state }, ups) => runtimeShortfallOf(state, ups) ?? '',
+    why: ({ state }, ups) => describeRuntimeShortfall(state, ups) ?? '',
     end: (_context, ups) => `UPS ${ups} now has enough runtime for the power failure plan.`,
   },
   PowerPlanImpossible: {
-    isTouched: powerSitesChanged,
+    hasInputChanged: powerSitesChanged,
     judge: ({ state }) =>
       state.policy.ups === undefined ? 'ended' : seriousPlanRisks(state).length > 0 ? 'holds' : 'over',
     summary: () => 'The power failure plan cannot be carried out as configured',
@@ -122,7 +122,7 @@ export const upsConditions: Record<PowerAlertName, Condition> = {
     end: () => 'The power failure plan can be carried out again.',
   },
   PowerNodeNotOff: {
-    isTouched: outagesChanged,
+    hasInputChanged: outagesChanged,
     judge: outageHostCheck(({ step }) => (step === 'not-off' ? 'holds' : 'over')),
     summary: (_context, host) => `${host} did not shut down in time`,
     why: (context, host) =>
@@ -132,7 +132,7 @@ export const upsConditions: Record<PowerAlertName, Condition> = {
       lastEventMessage(context, 'power-node-off', host) ?? `The power failure plan is no longer waiting for ${host}.`,
   },
   PowerReturnStuck: {
-    isTouched: outagesChanged,
+    hasInputChanged: outagesChanged,
     judge({ state }) {
       const outage = activePowerOutage(state)
       return outage?.phase === 'returning' && outage.notBackReported === true ? 'holds' : 'over'
@@ -142,7 +142,7 @@ export const upsConditions: Record<PowerAlertName, Condition> = {
     end: (context) => lastEventMessage(context, 'power-outage-over') ?? 'The power failure is over.',
   },
   PowerHostNotBack: {
-    isTouched: outagesChanged,
+    hasInputChanged: outagesChanged,
     judge: outageHostCheck(({ lateReported, step }) =>
       lateReported === true && step === 'starting' ? 'holds' : 'over',
     ),
@@ -161,68 +161,70 @@ export const upsConditions: Record<PowerAlertName, Condition> = {
 function seriousPlanRisks(state: State): readonly string[] {
   const { ups } = state.policy
   if (ups === undefined) return []
-  return planRisks(state, ups).flatMap(({ code, grave, sentence }) => (grave && code !== 'too-short' ? [sentence] : []))
+  return listPlanRisks(state, ups).flatMap(({ code, grave, sentence }) =>
+    grave && code !== 'too-short' ? [sentence] : [],
+  )
 }
 
-function runtimeShortfallOf(state: State, unit: string): string | undefined {
+function describeRuntimeShortfall(state: State, unit: string): string | undefined {
   const { ups } = state.policy
   if (ups === undefined) return undefined
   return budgetRisk(state, ups, unit)?.sentence
 }
 
 function upsCheck(
-  judge: (context: AlertContext, unit: UpsUnitPolicy, now: LiveUpsState) => ConditionResult,
+  evaluate: (context: AlertContext, unit: UpsUnitPolicy, upsState: LiveUpsState) => ConditionResult,
 ): Condition['judge'] {
   return (context, name) => {
     const { ups } = context.state.policy
-    const unit = ups === undefined ? undefined : upsPolicyOf(ups, name)
+    const unit = ups === undefined ? undefined : findUpsUnitPolicy(ups, name)
     if (unit === undefined) return 'ended'
-    const now = context.state.upsNow[name]
+    const upsState = context.state.upsNow[name]
     // Leave the alert unchanged until the UPS has been polled at least once since the watchdog started.
-    return now === undefined ? 'unsure' : judge(context, unit, now)
+    return upsState === undefined ? 'unsure' : evaluate(context, unit, upsState)
   }
 }
 
 /** Builds a condition that is true for as long as a UPS reports the given problem. */
-function upsProblemCondition(which: UpsProblem, summary: string, end: string): Condition {
-  const { holds, say } = UPS_PROBLEMS[which]
+function upsProblemCondition(problem: UpsProblem, summary: string, resolution: string): Condition {
+  const { holds, say } = UPS_PROBLEMS[problem]
   return {
-    isTouched: upsChanged,
-    judge: upsCheck((_context, _unit, now) => {
-      const words = statusReadingOf(now)
-      return words === undefined ? 'unsure' : holds(words) ? 'holds' : 'over'
+    hasInputChanged: upsChanged,
+    judge: upsCheck((_context, _unit, upsState) => {
+      const reading = getStatusReading(upsState)
+      return reading === undefined ? 'unsure' : holds(reading) ? 'holds' : 'over'
     }),
     summary: (_context, ups) => `UPS ${ups} ${summary}`,
     why({ state }, ups) {
-      const words = statusReadingOf(state.upsNow[ups])
-      const what = words === undefined ? '' : `It ${say(words)}. Its status is ${words.status.join(' ')}.`
-      return `${what}${describeBatteryLeft(state, ups)}`
+      const reading = getStatusReading(state.upsNow[ups])
+      const statusText = reading === undefined ? '' : `It ${say(reading)}. Its status is ${reading.status.join(' ')}.`
+      return `${statusText}${describeRemainingBattery(state, ups)}`
     },
-    end: () => end,
+    end: () => resolution,
   }
 }
 
-function outageHostCheck(judge: (host: HostProgress) => ConditionResult): Condition['judge'] {
+function outageHostCheck(evaluate: (host: HostProgress) => ConditionResult): Condition['judge'] {
   return ({ state }, name) => {
     const host = activePowerOutage(state)?.hosts[name]
-    return host === undefined ? 'over' : judge(host)
+    return host === undefined ? 'over' : evaluate(host)
   }
 }
 
-function hostsPoweredBy(state: State, unit: string): string {
+function describePoweredHosts(state: State, unit: string): string {
   const hosts = state.policy.ups?.hosts.filter(({ units }) => units.includes(unit)).map(({ host }) => host) ?? []
-  return hosts.length === 0 ? 'none of the configured hosts' : list(hosts)
+  return hosts.length === 0 ? 'none of the configured hosts' : formatList(hosts)
 }
 
-function describeBatteryLeft(state: State, unit: string): string {
+function describeRemainingBattery(state: State, unit: string): string {
   const { chargePercent, runtimeMs } = state.upsNow[unit]?.heard ?? {}
   const parts = [
     ...(chargePercent === undefined ? [] : [`${Math.round(chargePercent)} % charge`]),
-    ...(runtimeMs === undefined ? [] : [`${durationText(runtimeMs)} of estimated runtime`]),
+    ...(runtimeMs === undefined ? [] : [`${formatDurationText(runtimeMs)} of estimated runtime`]),
   ]
-  return parts.length === 0 ? '' : ` The battery has ${list(parts)} left.`
+  return parts.length === 0 ? '' : ` The battery has ${formatList(parts)} left.`
 }
 
 function lastEventMessage({ draft }: AlertContext, code: EventCode, host?: string): string | undefined {
-  return draft.events.findLast((each) => each.code === code && each.host === host)?.sentence
+  return draft.events.findLast((event) => event.code === code && event.host === host)?.sentence
 }

@@ -1,6 +1,6 @@
 import fc from 'fast-check'
 import { describe, expect, test } from 'vitest'
-import { labelsForMatching, type Matcher, matches, matchesAll, parseMatcher } from './matchers.ts'
+import { getMatchLabels, type Matcher, matches, matchesAll, parseMatcher } from './matchers.ts'
 
 const read = (text: string): Matcher => {
   const parsed = parseMatcher(text)
@@ -92,9 +92,9 @@ test('all matchers of a list must match, and an empty list matches everything', 
 })
 
 test('an alert is matched by its severity even if its source set no severity label', () => {
-  expect(labelsForMatching({ labels: { host: 'pve1' }, severity: 'critical' })).toEqual({
+  expect(getMatchLabels({ labels: { host: 'pve1' }, severity: 'critical' })).toEqual({
     host: 'pve1',
     severity: 'critical',
   })
-  expect(labelsForMatching({ labels: { severity: 'page' }, severity: 'critical' })).toEqual({ severity: 'page' })
+  expect(getMatchLabels({ labels: { severity: 'page' }, severity: 'critical' })).toEqual({ severity: 'page' })
 })

@@ -22,11 +22,11 @@ const MAX_MATCHED_VALUE_LENGTH = 4_096
  * text.
  */
 export function parseMatcher(text: string): ParsedMatcher {
-  const form = MATCHER_SYNTAX.exec(text)
-  if (form === null) {
+  const match = MATCHER_SYNTAX.exec(text)
+  if (match === null) {
     return matcherError(text, 'is not a matcher: expected name=value, name!=value, name=~regex or name!~regex')
   }
-  const [, label = '', op = '=', raw = ''] = form
+  const [, label = '', op = '=', raw = ''] = match
   const value = unquoteValue(raw)
   if (value === undefined) return matcherError(text, 'has an unclosed quote, or text after the closing quote')
   const matcher = { label, op: op as Matcher['op'], value }
@@ -37,16 +37,16 @@ export function parseMatcher(text: string): ParsedMatcher {
 }
 
 export function matches({ label, op, value, pattern }: Matcher, labels: Labels): boolean {
-  const found = (Object.hasOwn(labels, label) ? labels[label] : undefined) ?? ''
+  const labelValue = (Object.hasOwn(labels, label) ? labels[label] : undefined) ?? ''
   switch (op) {
     case '=':
-      return found === value
+      return labelValue === value
     case '!=':
-      return found !== value
+      return labelValue !== value
     case '=~':
-      return pattern?.test(found.slice(0, MAX_MATCHED_VALUE_LENGTH)) === true
+      return pattern?.test(labelValue.slice(0, MAX_MATCHED_VALUE_LENGTH)) === true
     case '!~':
-      return pattern?.test(found.slice(0, MAX_MATCHED_VALUE_LENGTH)) === false
+      return pattern?.test(labelValue.slice(0, MAX_MATCHED_VALUE_LENGTH)) === false
   }
 }
 
@@ -56,17 +56,17 @@ export function matchesAll(matchers: readonly Matcher[], labels: Labels): boolea
 }
 
 /** Returns the labels to match an alert by, adding `severity` if the source did not provide it. */
-export function labelsForMatching({ labels, severity }: { labels: Labels; severity: AlertSeverity }): Labels {
+export function getMatchLabels({ labels, severity }: { labels: Labels; severity: AlertSeverity }): Labels {
   return Object.hasOwn(labels, 'severity') ? labels : { ...labels, severity }
 }
 
 function unquoteValue(raw: string): string | undefined {
   if (!raw.startsWith('"')) return raw.includes('"') ? undefined : raw
   const inner = /^"((?:[^"\\]|\\[\s\S])*)"$/.exec(raw)?.[1]
-  return inner?.replace(/\\([\s\S])/g, (whole, escaped: string) => {
+  return inner?.replace(/\\([\s\S])/g, (sequence, escaped: string) => {
     if (escaped === 'n') return '\n'
     // Other escape sequences are kept, because they are part of the regular expression.
-    return escaped === '"' || escaped === '\\' ? escaped : whole
+    return escaped === '"' || escaped === '\\' ? escaped : sequence
   })
 }
 
@@ -80,6 +80,6 @@ function compileAnchoredPattern(value: string): RegExp | undefined {
   }
 }
 
-function matcherError(text: string, why: string): ParsedMatcher {
-  return { ok: false, sentence: `'${text}' ${why}.` }
+function matcherError(text: string, reason: string): ParsedMatcher {
+  return { ok: false, sentence: `'${text}' ${reason}.` }
 }

@@ -1,10 +1,10 @@
 import type { AlertEventKind, AlertSeverity, Incident, Labels, Silence } from '../../alert-catalog/types.ts'
-import { type IncidentChange, type NewIncident, summaryOf } from '../incidents/incident.ts'
+import { getAlertSummary, type IncidentChange, type NewIncident } from '../incidents/incident.ts'
 import type { InhibitionPolicy } from '../policy.ts'
-import { labelsForMatching, type Matcher, matchesAll } from './matchers.ts'
+import { getMatchLabels, type Matcher, matchesAll } from './matchers.ts'
 import { type Inhibition, parseMatcherList, type Routing } from './routing.ts'
 
-const DEAD_HOST = {
+const DEAD_HOST_RULE_BASE = {
   source: ['alertname=~"ProxmoxHostDown|ProxmoxHostWedged|PveNodeOffline"'],
   equal: ['host', 'host=node', 'host=instance', 'host=hostname'],
 }
@@ -15,8 +15,8 @@ const DEAD_HOST = {
  * silenced, its consequences in the cluster are sent as one problem, while other alerts about it stay inhibited.
  */
 export const DEAD_HOST_INHIBITIONS: readonly InhibitionPolicy[] = [
-  { ...DEAD_HOST, target: ['alertname!~"Proxmox.*|Outlet.*|PowerDevice.*|Watchdog.*|Pve.*"'] },
-  { ...DEAD_HOST, target: ['alertname=~"Pve.*"', 'alertname!=PveNodeOffline'], unlessSilenced: true },
+  { ...DEAD_HOST_RULE_BASE, target: ['alertname!~"Proxmox.*|Outlet.*|PowerDevice.*|Watchdog.*|Pve.*"'] },
+  { ...DEAD_HOST_RULE_BASE, target: ['alertname=~"Pve.*"', 'alertname!=PveNodeOffline'], unlessSilenced: true },
 ]
 
 /** The reason why notifications for an incident are suppressed. */
@@ -34,8 +34,8 @@ export function applyMuteCause<I extends Incident | NewIncident>(
 ): I {
   if (cause === undefined) {
     if (incident.muted === undefined) return incident
-    const { muted: _, ...heard } = incident
-    return heard as I
+    const { muted: _, ...unmutedIncident } = incident
+    return unmutedIncident as I
   }
   const id = cause.by === 'silence' ? cause.silence.id : cause.source.id
   if (incident.muted?.by === cause.by && incident.muted.id === id) return incident
@@ -50,7 +50,8 @@ export function reevaluateMuting(
 ): IncidentChange | undefined {
   const next = applyMuteCause(incident, cause, nowMs)
   if (next === incident) return undefined
-  if (cause !== undefined) return { incident: next, lines: [{ kind: 'muted', sentence: whyMuted(cause) }], events: [] }
+  if (cause !== undefined)
+    return { incident: next, lines: [{ kind: 'muted', sentence: describeMuteCause(cause) }], events: [] }
   // If a notification was sent before the incident was muted, send a reminder that it is still firing.
   const events: AlertEventKind[] = !incident.told ? ['firing'] : incident.acknowledged === undefined ? ['reminder'] : []
   return {
@@ -60,8 +61,8 @@ export function reevaluateMuting(
   }
 }
 
-export function whyMuted(cause: MuteCause): string {
-  if (cause.by === 'inhibition') return `It is inhibited by another alert: ${summaryOf(cause.source)}.`
+export function describeMuteCause(cause: MuteCause): string {
+  if (cause.by === 'inhibition') return `It is inhibited by another alert: ${getAlertSummary(cause.source)}.`
   const { id, by, comment } = cause.silence
   return `It is silenced by ${by} (silence ${id}${comment === '' ? '' : `: ${comment}`}).`
 }
@@ -102,7 +103,7 @@ export function findMatchingSilence(
   alert: { readonly labels: Labels; readonly severity: AlertSeverity },
   nowMs: number,
 ): Silence | undefined {
-  const labels = labelsForMatching(alert)
+  const labels = getMatchLabels(alert)
   let found: Silence | undefined
   for (const { silence, matchers } of silences) {
     if (!isSilenceActive(silence, nowMs) || !matchesAll(matchers, labels)) continue
@@ -121,10 +122,10 @@ const SEPARATOR = '\u0000'
  * `inhibitionTargetKeys`. Using keys keeps the lookup cost constant, even with thousands of source alerts.
  */
 export function inhibitionSourceKeys(routing: Routing, alert: MatchableAlert): readonly string[] {
-  const labels = labelsForMatching(alert)
-  return routing.inhibitions.flatMap((inhibition, rule) =>
+  const labels = getMatchLabels(alert)
+  return routing.inhibitions.flatMap((inhibition, ruleIndex) =>
     matchesAll(inhibition.source, labels) && !(inhibition.unlessSilenced && alert.muted?.by === 'silence')
-      ? inhibitionKeysOf(inhibition, rule, 'source', labels)
+      ? buildInhibitionKeys(inhibition, ruleIndex, 'source', labels)
       : [],
   )
 }
@@ -135,20 +136,25 @@ export function inhibitionSourceKeys(routing: Routing, alert: MatchableAlert): r
  */
 export function inhibitionTargetKeys(routing: Routing, alert: MatchableAlert): readonly string[] {
   if (alert.severity === 'emergency') return []
-  const labels = labelsForMatching(alert)
-  return routing.inhibitions.flatMap((inhibition, rule) => {
+  const labels = getMatchLabels(alert)
+  return routing.inhibitions.flatMap((inhibition, ruleIndex) => {
     if (!matchesAll(inhibition.target, labels) || matchesAll(inhibition.source, labels)) return []
-    return inhibitionKeysOf(inhibition, rule, 'target', labels)
+    return buildInhibitionKeys(inhibition, ruleIndex, 'target', labels)
   })
 }
 
 /** Returns a lookup key for each compared label that the alert has. A rule that compares no labels has a single key. */
-function inhibitionKeysOf(inhibition: Inhibition, rule: number, side: 'source' | 'target', labels: Labels): string[] {
-  if (inhibition.equal.length === 0) return [`${rule}`]
+function buildInhibitionKeys(
+  inhibition: Inhibition,
+  ruleIndex: number,
+  side: 'source' | 'target',
+  labels: Labels,
+): string[] {
+  if (inhibition.equal.length === 0) return [`${ruleIndex}`]
   return inhibition.equal.flatMap((pair, index) => {
     const label = pair[side]
     const value = comparableLabelValue(label, labels)
-    return value === '' ? [] : [[rule, index, value].join(SEPARATOR)]
+    return value === '' ? [] : [[ruleIndex, index, value].join(SEPARATOR)]
   })
 }
 

@@ -2,7 +2,7 @@ import fc from 'fast-check'
 import { describe, expect, test } from 'vitest'
 import { DEFAULT_ALERT_POLICY, DEFAULT_RECEIVER } from '../../../config/testing/defaults.ts'
 import type { AlertPolicy, RoutePolicy } from '../policy.ts'
-import { compileRouting, groupKeyOf, isDeferredByQuietHours, nextTimeOfDayMs, receiversFor } from './routing.ts'
+import { buildGroupKey, compileRouting, isDeferredByQuietHours, nextTimeOfDayMs, selectReceivers } from './routing.ts'
 
 const receiver = (name: string) => ({
   ...DEFAULT_RECEIVER,
@@ -31,7 +31,7 @@ describe('routing', () => {
     const routing = compileRouting(
       policy({ matchers: ['host=pve2'], receivers: ['boss'] }, { receivers: ['night'] }, {}),
     )
-    expect(receiversFor(routing, host)).toEqual(['night'])
+    expect(selectReceivers(routing, host)).toEqual(['night'])
   })
 
   test('with goOn the next matching route applies too, and each receiver is notified once', () => {
@@ -42,48 +42,50 @@ describe('routing', () => {
         { receivers: ['ops', 'night'] },
       ),
     )
-    expect(receiversFor(routing, host)).toEqual(['boss', 'ops', 'night'])
+    expect(selectReceivers(routing, host)).toEqual(['boss', 'ops', 'night'])
   })
 
   test('goOn on the last route has no effect', () => {
-    expect(receiversFor(compileRouting(policy({ goOn: true })), host)).toEqual(['ops'])
+    expect(selectReceivers(compileRouting(policy({ goOn: true })), host)).toEqual(['ops'])
   })
 
   test('a route applies only to its severities, or to all if it lists none', () => {
     const routing = compileRouting(policy({ severities: ['warning', 'info'], receivers: ['night'] }, {}))
-    expect(receiversFor(routing, host)).toEqual(['ops'])
-    expect(receiversFor(routing, { ...host, severity: 'info' })).toEqual(['night'])
+    expect(selectReceivers(routing, host)).toEqual(['ops'])
+    expect(selectReceivers(routing, { ...host, severity: 'info' })).toEqual(['night'])
   })
 
   test('an emergency goes to all receivers regardless of the routes', () => {
     const routing = compileRouting(policy({ severities: ['warning'], receivers: ['night'] }, {}))
-    expect(receiversFor(routing, { ...host, severity: 'emergency' })).toEqual(['ops', 'night', 'boss'])
+    expect(selectReceivers(routing, { ...host, severity: 'emergency' })).toEqual(['ops', 'night', 'boss'])
   })
 
   test('an alert that matches no route goes to all receivers', () => {
     const routing = compileRouting(policy({ matchers: ['host=pve2'] }))
-    expect(receiversFor(routing, host)).toEqual(['ops', 'night', 'boss'])
+    expect(selectReceivers(routing, host)).toEqual(['ops', 'night', 'boss'])
   })
 
   test('a route with an invalid matcher matches everything', () => {
     const routing = compileRouting(policy({ matchers: ['host=~('], receivers: ['boss'] }))
-    expect(receiversFor(routing, host)).toEqual(['boss'])
+    expect(selectReceivers(routing, host)).toEqual(['boss'])
   })
 })
 
 const alert = { labels: { alertname: 'HostDown', host: 'pve1' }, severity: 'critical' as const }
 
 test('alerts are grouped by their labels, their severity and the reason why they wait', () => {
-  const group = groupKeyOf('group', alert, ['alertname'])
-  expect(groupKeyOf('group', { ...alert, labels: { alertname: 'HostDown', host: 'pve2' } }, ['alertname'])).toBe(group)
-  expect(groupKeyOf('group', { ...alert, labels: { alertname: 'HostWedged' } }, ['alertname'])).not.toBe(group)
-  expect(groupKeyOf('group', { ...alert, severity: 'warning' }, ['alertname'])).not.toBe(group)
-  expect(groupKeyOf('quiet-hours', alert, ['alertname'])).not.toBe(group)
-  expect(groupKeyOf('group', alert, ['host', 'constructor'])).toBe(JSON.stringify(['group', 'critical', 'pve1', '']))
+  const group = buildGroupKey('group', alert, ['alertname'])
+  expect(buildGroupKey('group', { ...alert, labels: { alertname: 'HostDown', host: 'pve2' } }, ['alertname'])).toBe(
+    group,
+  )
+  expect(buildGroupKey('group', { ...alert, labels: { alertname: 'HostWedged' } }, ['alertname'])).not.toBe(group)
+  expect(buildGroupKey('group', { ...alert, severity: 'warning' }, ['alertname'])).not.toBe(group)
+  expect(buildGroupKey('quiet-hours', alert, ['alertname'])).not.toBe(group)
+  expect(buildGroupKey('group', alert, ['host', 'constructor'])).toBe(JSON.stringify(['group', 'critical', 'pve1', '']))
 })
 
 test('no label value can make two different groups collide', () => {
-  const of = (a: string, b: string) => groupKeyOf('group', { ...alert, labels: { a, b } }, ['a', 'b'])
+  const of = (a: string, b: string) => buildGroupKey('group', { ...alert, labels: { a, b } }, ['a', 'b'])
   expect(of('x","y', '')).not.toBe(of('x', 'y'))
 })
 

@@ -1,6 +1,6 @@
 import type { AlertSeverity, HeldEvent, Labels } from '../../alert-catalog/types.ts'
 import type { AlertPolicy, InhibitionPolicy, QuietHours, RoutePolicy } from '../policy.ts'
-import { labelsForMatching, type Matcher, matchesAll, parseMatcher } from './matchers.ts'
+import { getMatchLabels, type Matcher, matchesAll, parseMatcher } from './matchers.ts'
 
 /** The routes and inhibition rules of a policy, with their matchers parsed once in advance. */
 export type Routing = {
@@ -35,9 +35,9 @@ export function compileRouting(policy: AlertPolicy): Routing {
  * Returns the receivers of the first matching route, plus those of further matches while `goOn` is set. An emergency
  * goes to all receivers.
  */
-export function receiversFor(routing: Routing, alert: RoutableAlert): readonly string[] {
+export function selectReceivers(routing: Routing, alert: RoutableAlert): readonly string[] {
   if (alert.severity === 'emergency') return routing.receivers
-  const labels = labelsForMatching(alert)
+  const labels = getMatchLabels(alert)
   const receivers = new Set<string>()
   for (const route of routing.routes) {
     if (route.severities.length > 0 && !route.severities.includes(alert.severity)) continue
@@ -51,8 +51,8 @@ export function receiversFor(routing: Routing, alert: RoutableAlert): readonly s
 
 /** Parses a list of matchers. Returns undefined if any of them is invalid. */
 export function parseMatcherList(texts: readonly string[]): readonly Matcher[] | undefined {
-  const read = texts.map(parseMatcher)
-  return read.every((parsed) => parsed.ok) ? read.map(({ matcher }) => matcher) : undefined
+  const results = texts.map(parseMatcher)
+  return results.every((parsed) => parsed.ok) ? results.map(({ matcher }) => matcher) : undefined
 }
 
 function parseInhibitionRule({ source, target, equal, ...rest }: InhibitionPolicy): Inhibition[] {
@@ -70,13 +70,13 @@ function parseInhibitionRule({ source, target, equal, ...rest }: InhibitionPolic
  * Returns the key by which a receiver's alerts are grouped. Besides the `groupBy` labels it includes the severity and
  * the reason for waiting, so that alerts deferred by quiet hours do not delay others.
  */
-export function groupKeyOf(
-  why: HeldEvent['why'],
+export function buildGroupKey(
+  holdReason: HeldEvent['why'],
   alert: { readonly labels: Labels; readonly severity: AlertSeverity },
   groupBy: readonly string[],
 ): string {
   const values = groupBy.map((label) => (Object.hasOwn(alert.labels, label) ? alert.labels[label] : '') ?? '')
-  return JSON.stringify([why, alert.severity, ...values])
+  return JSON.stringify([holdReason, alert.severity, ...values])
 }
 
 const MINUTES_PER_DAY = 1_440

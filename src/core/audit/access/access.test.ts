@@ -2,8 +2,8 @@ import { readFileSync } from 'node:fs'
 import fc from 'fast-check'
 import { describe, expect, it } from 'vitest'
 import { FEATURES, oldestMajorVersion, PROXMOX_FEATURES } from './features.ts'
-import { missingPrivilegesFor, surplusPrivileges } from './missing.ts'
-import { roleCommands } from './role-commands.ts'
+import { findMissingPrivileges, findSurplusPrivileges } from './privileges.ts'
+import { buildRoleCommands } from './role-commands.ts'
 
 type Method = { readonly permissions?: readonly unknown[] | string }
 const API = JSON.parse(
@@ -64,21 +64,21 @@ describe('the privileges of the features', () => {
     fc.assert(
       fc.property(fc.subarray([...PROXMOX_FEATURES]), fc.constantFrom(7, 8, 9), (more, major) => {
         const features = PROXMOX_FEATURES.filter((each) => each === 'views' || more.includes(each))
-        const had = afterwards(roleCommands(request(features, major)))
-        for (const feature of features) expect(missingPrivilegesFor(feature, had, major), feature).toEqual([])
-        expect(surplusPrivileges(features, had, major)).toEqual({})
+        const had = afterwards(buildRoleCommands(request(features, major)))
+        for (const feature of features) expect(findMissingPrivileges(feature, had, major), feature).toEqual([])
+        expect(findSurplusPrivileges(features, had, major)).toEqual({})
       }),
     )
   })
 
   it('missing privileges are reported, even if only one node lacks them', () => {
     const had = { '/': ['Sys.Audit'], '/nodes': ['Sys.Audit', 'Sys.Syslog'], '/nodes/pve2': ['Sys.Audit'], '/vms': [] }
-    expect(missingPrivilegesFor('journals', had)).toEqual([{ path: '/nodes/pve2', privilege: 'Sys.Syslog' }])
-    expect(missingPrivilegesFor('views', had)).toEqual([
+    expect(findMissingPrivileges('journals', had)).toEqual([{ path: '/nodes/pve2', privilege: 'Sys.Syslog' }])
+    expect(findMissingPrivileges('views', had)).toEqual([
       { path: '/vms', privilege: 'VM.Audit' },
       { path: '/storage', privilege: 'Datastore.Audit' },
     ])
-    expect(missingPrivilegesFor('node-watchdog', {})).toEqual([{ path: '/', privilege: 'Sys.Console' }])
+    expect(findMissingPrivileges('node-watchdog', {})).toEqual([{ path: '/', privilege: 'Sys.Console' }])
   })
 
   it('surplus privileges are reported with their paths', () => {
@@ -87,28 +87,31 @@ describe('the privileges of the features', () => {
       '/nodes': ['Sys.Modify'],
       '/vms': ['VM.Audit'],
     }
-    expect(surplusPrivileges(['views', 'updates'], all)).toEqual({ 'Sys.Modify': ['/'], 'Permissions.Modify': ['/'] })
+    expect(findSurplusPrivileges(['views', 'updates'], all)).toEqual({
+      'Sys.Modify': ['/'],
+      'Permissions.Modify': ['/'],
+    })
   })
 
   it('a patching token may have exactly the privileges that the patching guide grants', () => {
     const guests = ['VM.Audit', 'VM.Snapshot', 'VM.PowerMgmt', 'VM.Backup']
     const guide = { '/vms': guests, '/vms/101': guests, '/storage/pbs': ['Datastore.Audit', 'Datastore.AllocateSpace'] }
-    expect(surplusPrivileges(['views'], { '/vms': ['VM.Audit', 'VM.Snapshot'] })).toEqual({})
-    expect(surplusPrivileges(['views'], guide)).toEqual({})
-    expect(surplusPrivileges(['views'], { ...guide, '/vms': [...guests, 'VM.Allocate'] })).toEqual({
+    expect(findSurplusPrivileges(['views'], { '/vms': ['VM.Audit', 'VM.Snapshot'] })).toEqual({})
+    expect(findSurplusPrivileges(['views'], guide)).toEqual({})
+    expect(findSurplusPrivileges(['views'], { ...guide, '/vms': [...guests, 'VM.Allocate'] })).toEqual({
       'VM.Allocate': ['/vms'],
     })
-    expect(surplusPrivileges(['views'], { '/vms': ['VM.Backup'] })).toEqual({ 'VM.Backup': ['/vms'] })
-    expect(surplusPrivileges(['views'], { '/': ['VM.Snapshot'] })).toEqual({ 'VM.Snapshot': ['/'] })
+    expect(findSurplusPrivileges(['views'], { '/vms': ['VM.Backup'] })).toEqual({ 'VM.Backup': ['/vms'] })
+    expect(findSurplusPrivileges(['views'], { '/': ['VM.Snapshot'] })).toEqual({ 'VM.Snapshot': ['/'] })
   })
 
   it('Proxmox VE 8 needs different privileges for the guest agent and for replication', () => {
-    const had = (major: number) => afterwards(roleCommands(request(['views', 'agent', 'power'], major)))
+    const had = (major: number) => afterwards(buildRoleCommands(request(['views', 'agent', 'power'], major)))
     expect(had(8)['/vms']).toEqual(['VM.Audit', 'VM.Monitor', 'VM.PowerMgmt'])
     expect(had(8)['/storage']).toEqual(['Datastore.Allocate', 'Datastore.Audit'])
     expect(had(9)['/vms']).toEqual(['VM.Audit', 'VM.GuestAgent.Audit', 'VM.PowerMgmt', 'VM.Replicate'])
-    expect(missingPrivilegesFor('power', had(8), 9)).toEqual([{ path: '/vms', privilege: 'VM.Replicate' }])
-    expect(surplusPrivileges(['views', 'agent', 'power'], had(8), 9)).toEqual({
+    expect(findMissingPrivileges('power', had(8), 9)).toEqual([{ path: '/vms', privilege: 'VM.Replicate' }])
+    expect(findSurplusPrivileges(['views', 'agent', 'power'], had(8), 9)).toEqual({
       'VM.Monitor': ['/vms'],
       'Datastore.Allocate': ['/storage'],
     })

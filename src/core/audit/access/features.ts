@@ -1,4 +1,4 @@
-import { CHECKS, declaredBy } from '../../checks/catalog.ts'
+import { CHECKS, collectDeclarations } from '../../checks/catalog.ts'
 import { type RequiredPrivilege, SECTION_TABLE } from '../../cluster/sections.ts'
 
 /** The features that use the Proxmox API. The configuration determines which of them are enabled. */
@@ -28,7 +28,7 @@ type Feature = { readonly means: string; readonly needs: readonly RequiredPrivil
 export const FEATURES: Readonly<Record<ProxmoxFeature, Feature>> = {
   views: {
     means: 'nodes, quorum, HA, guests, storage, backups and replication',
-    needs: privilegesOfChecks(),
+    needs: listCheckPrivileges(),
   },
   agent: {
     means: 'guest addresses from the guest agent, used to find the guest that runs the watchdog',
@@ -104,7 +104,7 @@ export const FEATURES: Readonly<Record<ProxmoxFeature, Feature>> = {
 const LATEST_MAJOR_VERSION = 9
 
 /** Returns the privileges that a feature needs on a major version of Proxmox VE. */
-export function requiredPrivilegesOf(
+export function getRequiredPrivileges(
   feature: ProxmoxFeature,
   major = LATEST_MAJOR_VERSION,
 ): readonly RequiredPrivilege[] {
@@ -115,8 +115,8 @@ export function requiredPrivilegesOf(
 
 /** Returns the oldest major version among version strings such as `9.2.11` or `pve-manager/8.4.1/...`. */
 export function oldestMajorVersion(versions: readonly (string | undefined)[]): number {
-  const known = versions.flatMap((version) => /(?:^|\/)(\d+)\./.exec(version ?? '')?.[1] ?? [])
-  return known.length === 0 ? LATEST_MAJOR_VERSION : Math.min(...known.map(Number))
+  const majorVersions = versions.flatMap((version) => /(?:^|\/)(\d+)\./.exec(version ?? '')?.[1] ?? [])
+  return majorVersions.length === 0 ? LATEST_MAJOR_VERSION : Math.min(...majorVersions.map(Number))
 }
 
 export function isFeature(name: string): name is ProxmoxFeature {
@@ -124,8 +124,8 @@ export function isFeature(name: string): name is ProxmoxFeature {
 }
 
 /** Returns the privileges needed to read the cluster sections and the data for the checks, without duplicates. */
-function privilegesOfChecks(): readonly RequiredPrivilege[] {
-  const read = [...Object.values(SECTION_TABLE), ...declaredBy(CHECKS.cluster, (check) => check.readings)]
-  const needs = read.flatMap((each) => each.needs)
+function listCheckPrivileges(): readonly RequiredPrivilege[] {
+  const readings = [...Object.values(SECTION_TABLE), ...collectDeclarations(CHECKS.cluster, (check) => check.readings)]
+  const needs = readings.flatMap((reading) => reading.needs)
   return [...new Map(needs.map((need) => [`${need.path} ${need.anyOf} ${need.from} ${need.until}`, need])).values()]
 }

@@ -1,5 +1,5 @@
 import type { RequiredPrivilege } from '../../cluster/sections.ts'
-import { FEATURES, type ProxmoxFeature, requiredPrivilegesOf } from './features.ts'
+import { FEATURES, getRequiredPrivileges, type ProxmoxFeature } from './features.ts'
 
 export type RoleRequest = {
   readonly features: readonly ProxmoxFeature[]
@@ -26,10 +26,10 @@ export type Role = {
  * does not. A privilege-separated token has only the privileges that its user also has, so both get the same roles. The
  * token's secret is shown only once.
  */
-export function roleCommands(request: RoleRequest): readonly string[] {
+export function buildRoleCommands(request: RoleRequest): readonly string[] {
   const { user, token, major } = request
-  const roles = rolesFor(request)
-  const who = `--users ${user}${token === undefined ? '' : ` --tokens '${user}!${token}'`}`
+  const roles = buildRoles(request)
+  const granteeFlags = `--users ${user}${token === undefined ? '' : ` --tokens '${user}!${token}'`}`
   return [
     `# For: ${request.features.map((feature) => `${feature} (${FEATURES[feature].means})`).join('; ')}.`,
     `# Run as root on one node of the cluster, with Proxmox VE ${major}. It is safe to run again.`,
@@ -47,7 +47,8 @@ export function roleCommands(request: RoleRequest): readonly string[] {
           '# Grant each role to both the user and the token, because a token is limited to the privileges of its user.',
         ]),
     ...roles.map(
-      ({ name, path, propagate }) => `pveum acl modify ${path} ${who} --roles ${name} --propagate ${propagate ? 1 : 0}`,
+      ({ name, path, propagate }) =>
+        `pveum acl modify ${path} ${granteeFlags} --roles ${name} --propagate ${propagate ? 1 : 0}`,
     ),
     '',
     '# Show the resulting permissions:',
@@ -57,11 +58,11 @@ export function roleCommands(request: RoleRequest): readonly string[] {
 
 /** Creates the user and token if they are missing. Listing a user's tokens fails if the user does not exist. */
 function userCommands({ user, token }: RoleRequest): readonly string[] {
-  const add = `pveum user token list ${user} >/dev/null 2>&1 || pveum user add ${user} --comment "proxmox-watchdog"`
-  if (token === undefined) return ['# Create the user. Set its password with pveum passwd.', add]
+  const addUserCommand = `pveum user token list ${user} >/dev/null 2>&1 || pveum user add ${user} --comment "proxmox-watchdog"`
+  if (token === undefined) return ['# Create the user. Set its password with pveum passwd.', addUserCommand]
   return [
     '# Create a user that cannot log in, and a privilege-separated token. The token secret is shown only once.',
-    add,
+    addUserCommand,
     `pveum user token list ${user} --output-format json | grep -q '"tokenid" *: *"${token}"' ||`,
     `  pveum user token add ${user} ${token} --privsep 1 --comment "proxmox-watchdog"`,
   ]
@@ -71,25 +72,29 @@ function userCommands({ user, token }: RoleRequest): readonly string[] {
  * Returns one read-only role for the root, and one role for each subtree that needs more. A deeper role replaces the
  * inherited one, so it must repeat the read privileges.
  */
-export function rolesFor({ features, major }: Pick<RoleRequest, 'features' | 'major'>): readonly Role[] {
-  const needs = features.flatMap((feature) => requiredPrivilegesOf(feature, major))
-  const at = (path: RequiredPrivilege['path']) =>
+export function buildRoles({ features, major }: Pick<RoleRequest, 'features' | 'major'>): readonly Role[] {
+  const needs = features.flatMap((feature) => getRequiredPrivileges(feature, major))
+  const privilegesAtPath = (path: RequiredPrivilege['path']) =>
     [...new Set(needs.filter((need) => need.path === path).map(({ anyOf }) => anyOf[0] ?? ''))].sort()
-  const audits = [...at('/'), ...at('/nodes'), ...at('/vms'), ...at('/storage')].filter((each) =>
-    isAuditPrivilege(each),
-  )
+  const auditPrivileges = [
+    ...privilegesAtPath('/'),
+    ...privilegesAtPath('/nodes'),
+    ...privilegesAtPath('/vms'),
+    ...privilegesAtPath('/storage'),
+  ].filter((privilege) => isAuditPrivilege(privilege))
   const roles: Role[] = []
-  const add = (name: string, path: string, privileges: readonly string[], propagate: boolean, why: string) => {
-    const all = [...new Set(privileges)].sort()
-    if (all.length > 0) roles.push({ name: `ProxmoxWatchdog${name}`, path, privileges: all, propagate, why })
+  const addRole = (name: string, path: string, privileges: readonly string[], propagate: boolean, why: string) => {
+    const uniquePrivileges = [...new Set(privileges)].sort()
+    if (uniquePrivileges.length > 0)
+      roles.push({ name: `ProxmoxWatchdog${name}`, path, privileges: uniquePrivileges, propagate, why })
   }
-  add('View', '/', [...audits, ...optionalPrivileges(major)], true, 'Read-only access to everything.')
+  addRole('View', '/', [...auditPrivileges, ...optionalPrivileges(major)], true, 'Read-only access to everything.')
   for (const [name, path, why] of SUBTREE_ROLES) {
-    const more = at(path).filter((each) => !isAuditPrivilege(each))
-    if (more.length > 0) add(name, path, [...at(path), ...more], true, why)
+    const extraPrivileges = privilegesAtPath(path).filter((privilege) => !isAuditPrivilege(privilege))
+    if (extraPrivileges.length > 0) addRole(name, path, [...privilegesAtPath(path), ...extraPrivileges], true, why)
   }
-  const above = at('/').filter((each) => !isAuditPrivilege(each))
-  add('Ha', '/', above, false, 'For HA only. Not propagated, so it gives no access to the node consoles.')
+  const rootPrivileges = privilegesAtPath('/').filter((privilege) => !isAuditPrivilege(privilege))
+  addRole('Ha', '/', rootPrivileges, false, 'For HA only. Not propagated, so it gives no access to the node consoles.')
   return roles
 }
 

@@ -1,7 +1,7 @@
 import { expect, test } from 'vitest'
 import { NOW, NOW_S } from '../../cluster/testing/lab.ts'
-import { later } from '../../time.ts'
-import { judge, readWith } from '../testing/scene.ts'
+import { addMs } from '../../time.ts'
+import { evaluateCheck, runReadingWithResponses } from '../testing/scenario.ts'
 import { type Datastore, datastores, serverDatastores } from './datastores.ts'
 import { JOB_READINGS, type ServerJob, serverJobs } from './server-jobs.ts'
 
@@ -22,11 +22,12 @@ type Seen = readonly [minutesAgo: number, job: object | undefined]
 function judgeJob(kind: 'prune' | 'gc', seen: readonly Seen[], open?: string, store = TANK) {
   let jobs: readonly ServerJob[] | undefined
   for (const [minutesAgo, job] of seen) {
-    const context = { previous: jobs, now: later(NOW, -minutesAgo * 60_000) }
-    jobs = readWith(JOB_READINGS[kind], { [`/admin/${kind}`]: job ? [job] : [] }, context).value as ServerJob[]
+    const context = { previous: jobs, now: addMs(NOW, -minutesAgo * 60_000) }
+    jobs = runReadingWithResponses(JOB_READINGS[kind], { [`/admin/${kind}`]: job ? [job] : [] }, context)
+      .value as ServerJob[]
   }
   const subject = `vault/${kind}/${kind === 'gc' ? 'tank' : 'a'}`
-  return judge(serverJobs, {
+  return evaluateCheck(serverJobs, {
     readings: [
       [datastores, '', [store]],
       [JOB_READINGS[kind], '', jobs],
@@ -111,8 +112,9 @@ test.each([
   [0.7, NOW_S + 30 * DAY_S, 0],
   [0.7, NOW_S - DAY_S, 0],
   [0.2, NOW_S + 3 * DAY_S, 0],
-])('a datastore that is %s full, with the estimate %s, raises %s alerts', (usedRatio, fullS, alerts) => {
+])('a datastore that is %s full, with the estimate %s, raises %s alerts', (usedRatio, estimatedFullAtS, alerts) => {
   expect(
-    judge(serverDatastores, { readings: [[datastores, '', [{ ...TANK, usedRatio, fullS }]]] }).failing,
+    evaluateCheck(serverDatastores, { readings: [[datastores, '', [{ ...TANK, usedRatio, estimatedFullAtS }]]] })
+      .failing,
   ).toHaveLength(alerts)
 })

@@ -1,11 +1,11 @@
-import { flag, maybeNumber, maybeText, type Row, rows, text } from '../../loose.ts'
+import { asBoolean, asRows, asText, maybeNumber, maybeText, type Row } from '../../lenient-parse.ts'
 import { failure } from '../../result.ts'
-import { timeText } from '../backups/calendar.ts'
+import { formatTimestamp } from '../backups/calendar.ts'
 import { type BackupServerCheck, type BackupServerContext, HOUR, MINUTE } from '../frame/check.ts'
 import { fail, get, type Reading, type ReadSteps, tryGet } from '../frame/reading.ts'
-import { samplesOf } from '../frame/subjects.ts'
+import { buildMetricSamples } from '../frame/subjects.ts'
 import type { Threshold } from '../frame/thresholds.ts'
-import { DATASTORE_AUDIT, datastores, datastoresOf, hasPrivilege } from './datastores.ts'
+import { DATASTORE_AUDIT_PRIVILEGE, datastores, hasPrivilege, listDatastores } from './datastores.ts'
 
 const JOB_NAMES = { verify: 'Verify job', sync: 'Sync job', prune: 'Prune job', gc: 'Garbage collection of' } as const
 type JobKind = keyof typeof JOB_NAMES
@@ -23,31 +23,32 @@ export type ServerJob = {
    * When the next run is due. The server calculates this from the last run, so it stays in the past until the job runs.
    */
   readonly dueS?: number
-  /** `seenS` is when the job was read. `isSteady` is true if a recent earlier reading had the same due time. */
-  readonly seenS: number
-  readonly isSteady: boolean
+  /** `readAtS` is when the job was read. `isDueTimeStable` is true if a recent earlier reading had the same due time. */
+  readonly readAtS: number
+  readonly isDueTimeStable: boolean
 }
 
-const EVERY_MS = 5 * MINUTE
+const POLL_INTERVAL_MS = 5 * MINUTE
 /** After a longer gap between two readings, the server may have been off and not yet have had time to run its jobs. */
-const MAX_STEADY_GAP_S = (3 * EVERY_MS) / 1000
+const MAX_STEADY_GAP_S = (3 * POLL_INTERVAL_MS) / 1000
 
-function parseJob(kind: JobKind, job: Row, previous: readonly ServerJob[], seenS: number): ServerJob {
-  const id = text(kind === 'gc' ? job.store : job.id)
-  const before = previous.find((each) => each.kind === kind && each.id === id)
+function parseJob(kind: JobKind, job: Row, previous: readonly ServerJob[], readAtS: number): ServerJob {
+  const id = asText(kind === 'gc' ? job.store : job.id)
+  const previousJob = previous.find((candidate) => candidate.kind === kind && candidate.id === id)
   const status = maybeText(job['last-run-state'])
   const schedule = maybeText(job.schedule)
   const nextS = maybeNumber(job['next-run'])
   // Until a garbage collection has succeeded once, the server reports no last run and calculates the next run from the
   // current time (proxmox-backup 3.2.4, src/api2/admin/datastore.rs, garbage_collection_status).
-  const hasNeverSucceeded = kind === 'gc' && job.upid == null && schedule === before?.schedule
-  const dueS = hasNeverSucceeded ? (before?.dueS ?? nextS) : nextS
+  const hasNeverSucceeded = kind === 'gc' && job.upid == null && schedule === previousJob?.schedule
+  const dueS = hasNeverSucceeded ? (previousJob?.dueS ?? nextS) : nextS
   return {
-    ...{ kind, id, store: text(job.store), schedule, dueS, seenS },
+    ...{ kind, id, store: asText(job.store), schedule, dueS, readAtS },
     // The server omits the result of the last run while the job is running.
-    last: status === undefined ? before?.last : { status, endS: maybeNumber(job['last-run-endtime']) },
+    last: status === undefined ? previousJob?.last : { status, endS: maybeNumber(job['last-run-endtime']) },
     isRunning: status === undefined && (job['last-run-upid'] ?? job.upid) != null,
-    isSteady: before !== undefined && before.dueS === dueS && seenS - before.seenS <= MAX_STEADY_GAP_S,
+    isDueTimeStable:
+      previousJob !== undefined && previousJob.dueS === dueS && readAtS - previousJob.readAtS <= MAX_STEADY_GAP_S,
   }
 }
 
@@ -58,19 +59,29 @@ function jobReading(
   needs: Reading['needs'] = [],
 ): Reading<readonly ServerJob[]> {
   return {
-    ...{ name: `${kind}-jobs`, what, per: 'source', everyMs: EVERY_MS, needs: [DATASTORE_AUDIT, ...needs] },
+    ...{
+      name: `${kind}-jobs`,
+      what,
+      scope: 'source',
+      everyMs: POLL_INTERVAL_MS,
+      needs: [DATASTORE_AUDIT_PRIVILEGE, ...needs],
+    },
     *read({ previous = [], now }) {
-      const listed = rows(yield* list())?.filter((job) => !flag(job.disable))
-      return listed?.map((job) => parseJob(kind, job, previous, now.wallMs / 1000))
+      const jobRows = asRows(yield* list())?.filter((job) => !asBoolean(job.disable))
+      return jobRows?.map((job) => parseJob(kind, job, previous, now.wallMs / 1000))
     },
   }
 }
 
 function* listSyncJobs(): ReadSteps<unknown> {
   // Push jobs are listed only on request. Servers before 3.3 have none, and refuse the parameter.
-  const all = yield* tryGet('/admin/sync', { 'sync-direction': 'all' })
-  const listed = all.ok ? all.value : all.code === 'rejected' ? yield* get('/admin/sync') : yield* fail(all)
-  if (yield* hasPrivilege('/remote', 'Remote.Audit')) return listed
+  const response = yield* tryGet('/admin/sync', { 'sync-direction': 'all' })
+  const jobRows = response.ok
+    ? response.value
+    : response.code === 'rejected'
+      ? yield* get('/admin/sync')
+      : yield* fail(response)
+  if (yield* hasPrivilege('/remote', 'Remote.Audit')) return jobRows
   return yield* fail(failure('forbidden', 'The server hides sync jobs from a token without Remote.Audit.'))
 }
 
@@ -81,20 +92,20 @@ export const JOB_READINGS = {
   gc: jobReading('gc', 'the garbage collection jobs'),
 } as const
 
-const SERVER_JOB_OVERDUE: Threshold = {
+const JOB_OVERDUE_THRESHOLD: Threshold = {
   key: 'serverJobOverdue',
   unit: 'duration',
   default: 12 * HOUR,
-  per: ['storage'],
+  scope: ['storage'],
   describe:
     'How long a Backup Server job may be late, or keep running after its next run is due, before PbsJobOverdue fires.',
 }
 
-const jobsOf = (context: BackupServerContext) =>
+const listServerJobs = (context: BackupServerContext) =>
   Object.values(JOB_READINGS).flatMap((reading) => context.known(reading).flatMap(({ value }) => value))
-const subjectOf = ({ kind, id }: ServerJob) => `${kind}/${id}`
-const jobNameOf = (kind = '', id = '') => `${JOB_NAMES[kind as JobKind] ?? 'Job'} ${id}`
-const nameOf = ({ kind, id }: ServerJob) => jobNameOf(kind, id)
+const jobSubject = ({ kind, id }: ServerJob) => `${kind}/${id}`
+const formatJobName = (kind = '', id = '') => `${JOB_NAMES[kind as JobKind] ?? 'Job'} ${id}`
+const jobTitle = ({ kind, id }: ServerJob) => formatJobName(kind, id)
 
 /**
  * Reports whether the last run failed. Warnings count only for a garbage collection, which warns when chunks are
@@ -104,36 +115,36 @@ function hasFailed({ kind, last }: ServerJob): boolean {
   return last !== undefined && last.status !== 'OK' && (kind === 'gc' || !/^WARNINGS: \d+$/.test(last.status))
 }
 
-function isLate({ dueS, seenS, store }: ServerJob, context: BackupServerContext): boolean {
-  const isUnplugged = datastoresOf(context).some((each) => each.name === store && each.isUnplugged)
-  const limitMs = context.threshold(SERVER_JOB_OVERDUE, { storage: store })
-  return dueS !== undefined && !isUnplugged && (seenS - dueS) * 1000 > limitMs
+function isLate({ dueS, readAtS, store }: ServerJob, context: BackupServerContext): boolean {
+  const isUnplugged = listDatastores(context).some((datastore) => datastore.name === store && datastore.isUnplugged)
+  const limitMs = context.threshold(JOB_OVERDUE_THRESHOLD, { storage: store })
+  return dueS !== undefined && !isUnplugged && (readAtS - dueS) * 1000 > limitMs
 }
 
 function describeFailure(job: ServerJob, { source }: BackupServerContext): string {
   const { status, endS } = job.last ?? {}
-  const when = endS === undefined ? '' : ` at ${timeText(endS)}`
-  if (status === 'unknown') return `${nameOf(job)} on ${source} was interrupted${when}.`
-  return `${nameOf(job)} on ${source} ${status?.startsWith('WARNINGS') ? 'finished' : 'failed'}${when}: ${status}`
+  const timeSuffix = endS === undefined ? '' : ` at ${formatTimestamp(endS)}`
+  if (status === 'unknown') return `${jobTitle(job)} on ${source} was interrupted${timeSuffix}.`
+  return `${jobTitle(job)} on ${source} ${status?.startsWith('WARNINGS') ? 'finished' : 'failed'}${timeSuffix}: ${status}`
 }
 
-/** Builds an `isKnown` function that lets an alert resolve once its job has been removed or satisfies `isOver`. */
-function isKnownWhen(isOver: (job: ServerJob, context: BackupServerContext) => boolean) {
+/** Builds an `isKnown` function that lets an alert resolve once its job has been removed or satisfies `isResolved`. */
+function buildIsKnown(isResolved: (job: ServerJob, context: BackupServerContext) => boolean) {
   return (context: BackupServerContext, subject: string): boolean => {
     const [kind, id] = subject.split('/')
     const reading = JOB_READINGS[kind as JobKind] as Reading<readonly ServerJob[]> | undefined
     if (reading !== undefined && context.read(reading).state === 'unknown') return false
-    const job = jobsOf(context).find((each) => subjectOf(each) === subject)
-    if (job !== undefined) return isOver(job, context)
+    const job = listServerJobs(context).find((candidate) => jobSubject(candidate) === subject)
+    if (job !== undefined) return isResolved(job, context)
     // The list of garbage collections leaves out a datastore that cannot be read.
     const isRemoved =
-      context.read(datastores).state === 'known' && !datastoresOf(context).some(({ name }) => name === id)
+      context.read(datastores).state === 'known' && !listDatastores(context).some(({ name }) => name === id)
     return kind !== 'gc' || isRemoved
   }
 }
 
-const resolutionFor = (words: string) => (subject: string, context: BackupServerContext) =>
-  `${jobNameOf(...subject.split('/'))} ${jobsOf(context).some((job) => subjectOf(job) === subject) ? words : 'was removed or disabled'}.`
+const jobResolutionMessage = (recoveredText: string) => (subject: string, context: BackupServerContext) =>
+  `${formatJobName(...subject.split('/'))} ${listServerJobs(context).some((job) => jobSubject(job) === subject) ? recoveredText : 'was removed or disabled'}.`
 
 export const serverJobs: BackupServerCheck = {
   name: 'pbs-jobs',
@@ -141,7 +152,7 @@ export const serverJobs: BackupServerCheck = {
   area: 'backups',
   source: 'backup-server',
   readings: [datastores, ...Object.values(JOB_READINGS)],
-  thresholds: [SERVER_JOB_OVERDUE],
+  thresholds: [JOB_OVERDUE_THRESHOLD],
   alerts: {
     PbsJobFailed: {
       severity: 'warning',
@@ -150,13 +161,13 @@ export const serverJobs: BackupServerCheck = {
       firstStep: 'Check the job’s latest task log on the Backup Server.',
       forMs: 0,
       keepFiringMs: 0,
-      summary: (_, { kind, server_job, server }) => `${jobNameOf(kind, server_job)} on ${server} failed`,
+      summary: (_, { kind, server_job, server }) => `${formatJobName(kind, server_job)} on ${server} failed`,
       failing: (context) =>
-        jobsOf(context)
+        listServerJobs(context)
           .filter(hasFailed)
-          .map((job) => ({ subject: subjectOf(job), sentence: describeFailure(job, context) })),
-      isKnown: isKnownWhen(({ last }) => last !== undefined),
-      resolution: resolutionFor('has succeeded'),
+          .map((job) => ({ subject: jobSubject(job), sentence: describeFailure(job, context) })),
+      isKnown: buildIsKnown(({ last }) => last !== undefined),
+      describeResolution: jobResolutionMessage('has succeeded'),
     },
     PbsJobOverdue: {
       severity: 'warning',
@@ -165,20 +176,20 @@ export const serverJobs: BackupServerCheck = {
       firstStep: 'Look for a stuck task on the Backup Server, and check that proxmox-backup-proxy is running.',
       forMs: 0,
       keepFiringMs: 0,
-      summary: (_, { kind, server_job, server }) => `${jobNameOf(kind, server_job)} on ${server} is overdue`,
+      summary: (_, { kind, server_job, server }) => `${formatJobName(kind, server_job)} on ${server} is overdue`,
       failing: (context) =>
-        jobsOf(context)
-          .filter((job) => job.isSteady && isLate(job, context))
+        listServerJobs(context)
+          .filter((job) => job.isDueTimeStable && isLate(job, context))
           .map((job) => ({
-            subject: subjectOf(job),
-            sentence: `${nameOf(job)} on ${context.source} was due at ${timeText(job.dueS ?? 0)}, but ${job.isRunning ? 'its previous run has not finished' : job.last === undefined ? 'it has never completed' : 'it has not run'}.`,
+            subject: jobSubject(job),
+            sentence: `${jobTitle(job)} on ${context.source} was due at ${formatTimestamp(job.dueS ?? 0)}, but ${job.isRunning ? 'its previous run has not finished' : job.last === undefined ? 'it has never completed' : 'it has not run'}.`,
           })),
       // After a restart, a garbage collection that has never run appears to be on time, so that must not resolve the
       // alert.
-      isKnown: isKnownWhen(
+      isKnown: buildIsKnown(
         (job, context) => !isLate(job, context) && (job.last !== undefined || job.dueS === undefined),
       ),
-      resolution: resolutionFor('is no longer overdue'),
+      describeResolution: jobResolutionMessage('is no longer overdue'),
     },
   },
   metrics: {
@@ -186,19 +197,23 @@ export const serverJobs: BackupServerCheck = {
       help: 'Whether the last run of a verify, sync, prune or gc job succeeded.',
       labels: ['kind', 'server_job'],
       samples: (context) =>
-        samplesOf(jobsOf(context), (job) => [{ kind: job.kind, server_job: job.id }, job.last && !hasFailed(job)]),
+        buildMetricSamples(listServerJobs(context), (job) => [
+          { kind: job.kind, server_job: job.id },
+          job.last && !hasFailed(job),
+        ]),
     },
     proxmox_watchdog_pbs_job_due_timestamp_seconds: {
       help: 'Unix time at which the job is next due. For an overdue job, this stays in the past until the job runs.',
       labels: ['kind', 'server_job'],
-      samples: (context) => samplesOf(jobsOf(context), (job) => [{ kind: job.kind, server_job: job.id }, job.dueS]),
+      samples: (context) =>
+        buildMetricSamples(listServerJobs(context), (job) => [{ kind: job.kind, server_job: job.id }, job.dueS]),
     },
   },
-  applies: (context) => jobsOf(context).length > 0,
+  applies: (context) => listServerJobs(context).length > 0,
   rows: (context) =>
-    jobsOf(context).map((job) => ({
-      subject: subjectOf(job),
-      name: nameOf(job),
+    listServerJobs(context).map((job) => ({
+      subject: jobSubject(job),
+      name: jobTitle(job),
       ...(job.schedule === undefined && job.last === undefined && { state: 'not-applicable' }),
       values: [
         {

@@ -1,9 +1,17 @@
 import { expect, test } from 'vitest'
 import { buildClusterModel } from '../../cluster/model.ts'
-import { readTaskLog } from '../../cluster/task-log.ts'
-import { buildClusterViews, guest, NOW, NOW_S, read, type TestClusterSpec, task } from '../../cluster/testing/lab.ts'
-import { later } from '../../time.ts'
-import { judge, Refusal, readWith } from '../testing/scene.ts'
+import { parseTaskLog } from '../../cluster/task-log.ts'
+import {
+  buildClusterViews,
+  guest,
+  NOW,
+  NOW_S,
+  type TestClusterSpec,
+  task,
+  timedReading,
+} from '../../cluster/testing/lab.ts'
+import { addMs } from '../../time.ts'
+import { evaluateCheck, FailedRequest, runReadingWithResponses } from '../testing/scenario.ts'
 import { type Snapshots, serverSnapshots, snapshots } from './snapshots.ts'
 
 const HOUR_S = 3_600
@@ -18,7 +26,7 @@ function look(
   { schedule = '03:00', previous, hoursAgo = 0, ...spec }: Situation = {},
 ) {
   const serverStorages = [{ storage: 'far', server: 'PBS.lan', datastore: 'tank', namespace: 'home' }]
-  const backups = read({
+  const backups = timedReading({
     jobs: [{ id: 'a', enabled: true, schedule, storage: 'far' }],
     notBackedUp: [],
     serverStorages,
@@ -26,14 +34,18 @@ function look(
   const clusters = [
     buildClusterModel(buildClusterViews({ guests: [guest(100, 'pve1')], view: { backups }, ...spec }), NOW),
   ]
-  const context = { clusters, previous, server: { host: 'pbs.lan' }, now: later(NOW, -hoursAgo * HOUR_S * 1000) }
-  const { value, asked } = readWith(snapshots, answers, context)
+  const context = { clusters, previous, server: { host: 'pbs.lan' }, now: addMs(NOW, -hoursAgo * HOUR_S * 1000) }
+  const { value, asked } = runReadingWithResponses(snapshots, answers, context)
   const open = ['PbsSnapshotOverdue', 'PbsVerificationFailed'].map((name) => ({
     name,
     subject: 'vault/home/far/100',
     firing: true,
   }))
-  return { value: value as Snapshots, asked, ...judge(serverSnapshots, { readings: [[snapshots, '', value]], open }) }
+  return {
+    value: value as Snapshots,
+    asked,
+    ...evaluateCheck(serverSnapshots, { readings: [[snapshots, '', value]], open }),
+  }
 }
 
 /** The answers for one group. The newest snapshot comes last, and one without a size is unfinished. */
@@ -72,7 +84,7 @@ test('a guest without a snapshot gets time for its first backup, unless Proxmox 
   const none = { [GROUPS]: [] }
   expect(look(none)).toMatchObject({ failing: [], resolved: ['PbsVerificationFailed vault/home/far/100'] })
   expect(look(none, { previous: look(none, { hoursAgo: 60 }).value }).failing).toEqual([OVERDUE])
-  const log = readTaskLog(['INFO: starting new backup job: vzdump 100 --storage far'], true)
+  const log = parseTaskLog(['INFO: starting new backup job: vzdump 100 --storage far'], true)
   const tasks = [task('vzdump', 'pve1', '100', { endS: NOW_S - 9, status: 'OK', log })]
   expect(look(none, { tasks }).observations[0]?.sentence).toContain('although Proxmox VE reported a successful backup')
 })
@@ -96,8 +108,11 @@ test('a damaged snapshot is reported although a newer one is good', () => {
 })
 
 test('no alert ends while the datastore, the snapshots or the cluster cannot be read', () => {
-  expect(look({ [GROUPS]: new Refusal('rejected') })).toMatchObject({ failing: ['PbsUnwatched vault'], resolved: [] })
-  expect(look({ ...groupOf([{ hours: 5 }]), [LIST]: new Refusal('rejected') }).resolved).toEqual([OVERDUE])
+  expect(look({ [GROUPS]: new FailedRequest('rejected') })).toMatchObject({
+    failing: ['PbsUnwatched vault'],
+    resolved: [],
+  })
+  expect(look({ ...groupOf([{ hours: 5 }]), [LIST]: new FailedRequest('rejected') }).resolved).toEqual([OVERDUE])
   expect(look({}, { view: {} })).toMatchObject({ failing: [], resolved: [] })
 })
 

@@ -1,41 +1,41 @@
-import { guestTitle } from '../../cluster/guest-duty.ts'
-import { endedOk, isRunning } from '../../cluster/tasks.ts'
+import { formatGuestName } from '../../cluster/guest-state.ts'
+import { isRunning, isTaskSuccessful } from '../../cluster/tasks.ts'
 import type { Task } from '../../cluster/types.ts'
-import { durationText } from '../../phrase.ts'
+import { formatDurationText } from '../../format.ts'
 import { type Check, type ClusterContext, type Finding, HOUR, MINUTE } from '../frame/check.ts'
-import { nodeResolutionMessage, samplesOf } from '../frame/subjects.ts'
+import { buildMetricSamples, nodeResolutionMessage } from '../frame/subjects.ts'
 import type { Threshold } from '../frame/thresholds.ts'
-import { ledgerOf, localTime } from './runs.ts'
+import { formatNodeTime, getBackupIndex } from './runs.ts'
 
-const BACKUP_DURATION: Threshold = {
+const BACKUP_DURATION_THRESHOLD: Threshold = {
   key: 'backupDuration',
   unit: 'duration',
   default: 6 * HOUR,
-  per: ['node'],
+  scope: ['node'],
   describe:
     'How long a backup task may run before PveBackupRunningLong fires. The limit is always at least twice as long as the node’s longest recent successful backup.',
 }
 
 /** Returns the oldest running backup task of a node. Any later tasks are waiting for the lock that this one holds. */
-function runningBackupOn({ model }: ClusterContext, node: string): Task | undefined {
+function findRunningBackup({ model }: ClusterContext, node: string): Task | undefined {
   return model.tasks.findLast((task) => task.type === 'vzdump' && task.node === node && isRunning(task))
 }
 
 function findLongBackup(context: ClusterContext, node: string): Finding[] {
-  const task = runningBackupOn(context, node)
+  const task = findRunningBackup(context, node)
   if (task === undefined) return []
-  const good = ledgerOf(context).runs.filter((run) => run.node === node && endedOk(run))
-  const longestMs = 1000 * Math.max(0, ...good.map(({ startS, endS }) => endS - startS))
-  const limitMs = Math.max(context.threshold(BACKUP_DURATION, { node }), 2 * longestMs)
+  const successfulRuns = getBackupIndex(context).runs.filter((run) => run.node === node && isTaskSuccessful(run))
+  const longestMs = 1000 * Math.max(0, ...successfulRuns.map(({ startS, endS }) => endS - startS))
+  const limitMs = Math.max(context.threshold(BACKUP_DURATION_THRESHOLD, { node }), 2 * longestMs)
   if (context.now.wallMs - task.startS * 1000 <= limitMs) return []
-  const locked = context.model.guests.find((guest) => guest.node === node && guest.lock === 'backup')
+  const lockedGuest = context.model.guests.find((guest) => guest.node === node && guest.lock === 'backup')
   const sentences = [
-    `A backup on ${node} has been running since ${localTime(context, node, task.startS)}.`,
-    good.length > 0 && `The longest recent backup took ${durationText(longestMs)}.`,
-    locked && `It is currently backing up ${guestTitle(locked)}.`,
+    `A backup on ${node} has been running since ${formatNodeTime(context, node, task.startS)}.`,
+    successfulRuns.length > 0 && `The longest recent backup took ${formatDurationText(longestMs)}.`,
+    lockedGuest && `It is currently backing up ${formatGuestName(lockedGuest)}.`,
     'No other backup can run on this node until this one finishes.',
   ]
-  return [{ subject: node, sentence: sentences.filter(Boolean).join(' '), episode: task.upid }]
+  return [{ subject: node, sentence: sentences.filter(Boolean).join(' '), occurrenceId: task.upid }]
 }
 
 export const backupDuration: Check = {
@@ -43,7 +43,7 @@ export const backupDuration: Check = {
   title: 'Running backups',
   area: 'backups',
   sections: ['tasks'],
-  thresholds: [BACKUP_DURATION],
+  thresholds: [BACKUP_DURATION_THRESHOLD],
   alerts: {
     PveBackupRunningLong: {
       severity: 'warning',
@@ -52,7 +52,7 @@ export const backupDuration: Check = {
       firstStep: 'Open the task log. If the backup is not making progress, check the backup storage and stop the task.',
       forMs: 5 * MINUTE,
       keepFiringMs: 0,
-      summary: (what) => `A backup on ${what} is taking too long`,
+      summary: (subjectName) => `A backup on ${subjectName} is taking too long`,
       failing: (context) =>
         context.model.trusted && context.model.sections.tasks?.fresh === true
           ? context.model.nodes.flatMap(({ name }) => findLongBackup(context, name))
@@ -62,7 +62,7 @@ export const backupDuration: Check = {
         model.trusted &&
         model.sections.tasks?.fresh === true &&
         !model.nodes.some(({ name, online }) => name === subject && online !== true),
-      resolution: nodeResolutionMessage(({ name }) => `${name} no longer has a long-running backup.`),
+      describeResolution: nodeResolutionMessage(({ name }) => `${name} no longer has a long-running backup.`),
     },
   },
   metrics: {
@@ -70,8 +70,8 @@ export const backupDuration: Check = {
       help: 'How long the oldest active backup task on the node has been running, in seconds, or 0 if none is running.',
       labels: ['node'],
       samples: (context) =>
-        samplesOf(context.model.sections.tasks?.fresh === true ? context.model.nodes : [], ({ name }) => {
-          const startS = runningBackupOn(context, name)?.startS
+        buildMetricSamples(context.model.sections.tasks?.fresh === true ? context.model.nodes : [], ({ name }) => {
+          const startS = findRunningBackup(context, name)?.startS
           return [{ node: name }, startS === undefined ? 0 : Math.max(0, context.now.wallMs / 1000 - startS)]
         }),
     },

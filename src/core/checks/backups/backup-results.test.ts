@@ -1,7 +1,12 @@
 import { describe, expect, it } from 'vitest'
-import { guest, NOW_S, read, type TestClusterSpec, task } from '../../cluster/testing/lab.ts'
-import { activeAlertKeys, clearedAlertKeys, findingsIn, open } from '../../cluster/testing/scene.ts'
-import type { Backups, TaskLog } from '../../cluster/types.ts'
+import { guest, NOW_S, type TestClusterSpec, task, timedReading } from '../../cluster/testing/lab.ts'
+import {
+  activeAlertKeys,
+  buildOpenAlert,
+  clearedAlertKeys,
+  evaluateClusterFindings,
+} from '../../cluster/testing/run-checks.ts'
+import type { BackupSettings, TaskLog } from '../../cluster/types.ts'
 
 type Outcomes = Readonly<Record<number, string | true>>
 
@@ -24,10 +29,12 @@ function run(
 }
 
 const GUESTS = [100, 101, 102].map((vmid) => guest(vmid, 'pve1'))
-const FAILED = [open('PveBackupFailed', 'home/qemu/100'), open('PveBackupFailed', 'home/pve1')]
+const FAILED = [buildOpenAlert('PveBackupFailed', 'home/qemu/100'), buildOpenAlert('PveBackupFailed', 'home/pve1')]
 const alertsOf = (tasks: TestClusterSpec['tasks'], more: TestClusterSpec = {}) =>
-  findingsIn({ guests: GUESTS, tasks: tasks ?? [], ...more })
-const backups = (...jobs: Backups['jobs']): TestClusterSpec => ({ view: { backups: read({ jobs, notBackedUp: [] }) } })
+  evaluateClusterFindings({ guests: GUESTS, tasks: tasks ?? [], ...more })
+const backups = (...jobs: BackupSettings['jobs']): TestClusterSpec => ({
+  view: { backups: timedReading({ jobs, notBackedUp: [] }) },
+})
 
 describe('a guest whose backup failed', () => {
   it('a failed guest backup is reported with its reason, even if others on the node succeeded', () => {
@@ -48,13 +55,15 @@ describe('a guest whose backup failed', () => {
     ]) {
       const tasks = [failed, good]
       expect(activeAlertKeys(alertsOf(tasks))).toEqual(['PveBackupFailed home/qemu/101'])
-      expect(clearedAlertKeys(findingsIn({ guests: GUESTS, tasks }, FAILED))).toContain('PveBackupFailed home/qemu/100')
+      expect(clearedAlertKeys(evaluateClusterFindings({ guests: GUESTS, tasks }, FAILED))).toContain(
+        'PveBackupFailed home/qemu/100',
+      )
     }
   })
 
   it('a backup failure is not cleared by a good backup of another guest', () => {
     const tasks = [run(40, { 100: 'x' }), run(10, { 101: true })]
-    expect(clearedAlertKeys(findingsIn({ guests: GUESTS, tasks }, FAILED))).not.toContain(
+    expect(clearedAlertKeys(evaluateClusterFindings({ guests: GUESTS, tasks }, FAILED))).not.toContain(
       'PveBackupFailed home/qemu/100',
     )
   })
@@ -62,15 +71,15 @@ describe('a guest whose backup failed', () => {
   it('a backup failure is cleared when the guest is deleted', () => {
     const tasks = [run(40, { 999: 'unable to find VM' })]
     expect(activeAlertKeys(alertsOf(tasks))).toEqual([])
-    expect(clearedAlertKeys(findingsIn({ tasks }, FAILED))).toContain('PveBackupFailed home/qemu/100')
+    expect(clearedAlertKeys(evaluateClusterFindings({ tasks }, FAILED))).toContain('PveBackupFailed home/qemu/100')
   })
 
   it('a backup failure neither fires nor resolves until the log of a later run is read', () => {
     const unread = { ...run(10, {}), log: 'unread' as const }
     expect(alertsOf([run(40, { 100: 'x' }), unread])).toEqual([])
-    expect(clearedAlertKeys(findingsIn({ guests: GUESTS, tasks: [run(40, { 100: true }), unread] }, FAILED))).toEqual(
-      [],
-    )
+    expect(
+      clearedAlertKeys(evaluateClusterFindings({ guests: GUESTS, tasks: [run(40, { 100: true }), unread] }, FAILED)),
+    ).toEqual([])
   })
 
   it("a backup failure is ignored if the guest's jobs are disabled, and a manual one is reported for a day", () => {
@@ -78,13 +87,15 @@ describe('a guest whose backup failed', () => {
     const off = { id: 'a', enabled: false, vmids: [100] }
     const others = backups(off, { id: 'b', enabled: true, vmids: [101, 102] })
     expect(activeAlertKeys(alertsOf(tasks, others))).not.toContain('PveBackupFailed home/qemu/100')
-    expect(clearedAlertKeys(findingsIn({ guests: GUESTS, tasks, ...backups(off) }, FAILED))).toContain(
+    expect(clearedAlertKeys(evaluateClusterFindings({ guests: GUESTS, tasks, ...backups(off) }, FAILED))).toContain(
       'PveBackupFailed home/qemu/100',
     )
     expect(activeAlertKeys(alertsOf(tasks, backups(off, { id: 'b', enabled: true, exclude: [101] })))).toContain(
       'PveBackupFailed home/qemu/100',
     )
-    const none = { view: { backups: read({ jobs: [], notBackedUp: [{ id: 'qemu/100', vmid: 100, name: 'g100' }] }) } }
+    const none = {
+      view: { backups: timedReading({ jobs: [], notBackedUp: [{ id: 'qemu/100', vmid: 100, name: 'g100' }] }) },
+    }
     const byHand = (agoS: number) => activeAlertKeys(alertsOf([run(agoS, { 100: 'x' }, { id: '100' })], none))
     expect(byHand(3_600)).toContain('PveBackupFailed home/qemu/100')
     expect(byHand(90_000)).not.toContain('PveBackupFailed home/qemu/100')
@@ -110,7 +121,9 @@ describe('a job that did not reach its guests', () => {
     ])
     const tasks = [before, run(40, {}, offline), run(30, { 100: true }), run(20, { 101: true })]
     expect(activeAlertKeys(alertsOf(tasks))).toEqual([])
-    expect(clearedAlertKeys(findingsIn({ guests: GUESTS, tasks }, FAILED))).toContain('PveBackupFailed home/pve1')
+    expect(clearedAlertKeys(evaluateClusterFindings({ guests: GUESTS, tasks }, FAILED))).toContain(
+      'PveBackupFailed home/pve1',
+    )
   })
 
   it('an interrupted job is reported for the current guest, and for the node on behalf of the rest', () => {

@@ -1,17 +1,17 @@
 import {
-  backupsOfRun,
+  findBackupRunStorage,
   hasUnreadBackupLog,
   isAbortedBackupRun,
   jobCoversGuest,
-  storageOfRun,
+  listGuestBackupResults,
 } from '../../cluster/backup-results.ts'
-import { guestTitle } from '../../cluster/guest-duty.ts'
+import { formatGuestName } from '../../cluster/guest-state.ts'
 import type { GuestBackup, GuestModel } from '../../cluster/model-types.ts'
 import type { BackupRun } from '../../cluster/types.ts'
 import { type Check, type CheckAlert, type ClusterContext, type Finding, HOUR } from '../frame/check.ts'
 import { findGuestById, guestResolutionMessage, nodeResolutionMessage } from '../frame/subjects.ts'
-import { enabledJobsOf } from './jobs.ts'
-import { backupHistory, ledgerOf, localTime, maybeSameStorage } from './runs.ts'
+import { listEnabledJobs } from './jobs.ts'
+import { backupHistory, formatNodeTime, getBackupIndex, maybeSameStorage } from './runs.ts'
 
 /** How long a failed backup is reported if no job will repeat it, as with a manual backup. */
 const MANUAL_BACKUP_ALERT_S = 86_400
@@ -22,31 +22,36 @@ const BACKUP_LOOKBACK_S = 25 * 3600
 /**
  * Reports whether an enabled job will back a guest up to a storage again. Returns true until the jobs have been read.
  */
-function willRepeat({ backupJob, row }: GuestModel, storage: string | undefined, { model }: ClusterContext): boolean {
+function willBackUpAgain(
+  { backupJob, row }: GuestModel,
+  storage: string | undefined,
+  { model }: ClusterContext,
+): boolean {
   if (backupJob !== 'enabled' || storage === undefined) return backupJob === undefined || backupJob === 'enabled'
-  return enabledJobsOf(model).some((job) => maybeSameStorage(job.storage, storage) && jobCoversGuest(job, row))
+  return listEnabledJobs(model).some((job) => maybeSameStorage(job.storage, storage) && jobCoversGuest(job, row))
 }
 
 /**
  * Returns the unresolved backup failures of a guest. A successful backup to a different storage does not resolve a
  * failure.
  */
-export function unresolvedFailuresOf(guest: GuestModel, context: ClusterContext): readonly GuestBackup[] {
-  const backups = guest.backupJob === 'disabled' ? [] : (ledgerOf(context).byGuest.get(guest.vmid) ?? [])
+export function listUnresolvedFailures(guest: GuestModel, context: ClusterContext): readonly GuestBackup[] {
+  const backups = guest.backupJob === 'disabled' ? [] : (getBackupIndex(context).byGuest.get(guest.vmid) ?? [])
   return backups.filter(
     (backup) =>
       !backup.ok &&
       backups.find(({ storage }) => maybeSameStorage(storage, backup.storage)) === backup &&
       // An older guest may have had the same VMID.
       backup.endS >= (guest.createdS ?? 0) &&
-      (willRepeat(guest, backup.storage, context) || context.now.wallMs / 1000 - backup.endS < MANUAL_BACKUP_ALERT_S),
+      (willBackUpAgain(guest, backup.storage, context) ||
+        context.now.wallMs / 1000 - backup.endS < MANUAL_BACKUP_ALERT_S),
   )
 }
 
 export function describeFailedBackup(guest: GuestModel, backup: GuestBackup, context: ClusterContext): string {
   const { node, storage, startS, status } = backup
-  const target = storage === undefined ? '' : ` (to ${storage}, ${localTime(context, node, startS)})`
-  return `The last backup of ${guestTitle(guest)} on ${node}${target} failed: ${status || 'no reason was logged'}`
+  const target = storage === undefined ? '' : ` (to ${storage}, ${formatNodeTime(context, node, startS)})`
+  return `The last backup of ${formatGuestName(guest)} on ${node}${target} failed: ${status || 'no reason was logged'}`
 }
 
 /**
@@ -56,28 +61,35 @@ export function describeFailedBackup(guest: GuestModel, backup: GuestBackup, con
  */
 function areMissedGuestsBackedUp(run: BackupRun, context: ClusterContext): boolean {
   const { node, startS, endS, log } = run
-  const { runs, byGuest } = ledgerOf(context)
-  const named = storageOfRun(run)
+  const { runs, byGuest } = getBackupIndex(context)
+  const loggedStorage = findBackupRunStorage(run)
   // If no enabled job uses the storage, it will get no further backups, so a backup to any storage counts.
-  const storage = enabledJobsOf(context.model).some((job) => job.storage === named) ? named : undefined
-  const alike = runs.filter((each) => each.node === node && maybeSameStorage(storageOfRun(each), storage))
-  const later = alike.filter((each) => each.endS > endS && !isAbortedBackupRun(each))
-  if (later.some((each) => each.log?.command?.isAll === true && each.log.command.exclude === undefined)) return true
-  const before = alike.filter((each) => each.endS <= startS && each.endS > startS - BACKUP_LOOKBACK_S)
-  const usual = new Set(before.flatMap((each) => backupsOfRun(each).map(([vmid]) => vmid)))
-  const meant = context.model.guests.filter((guest) => {
+  const storage = listEnabledJobs(context.model).some((job) => job.storage === loggedStorage)
+    ? loggedStorage
+    : undefined
+  const similarRuns = runs.filter(
+    (other) => other.node === node && maybeSameStorage(findBackupRunStorage(other), storage),
+  )
+  const laterRuns = similarRuns.filter((other) => other.endS > endS && !isAbortedBackupRun(other))
+  if (laterRuns.some((other) => other.log?.command?.isAll === true && other.log.command.exclude === undefined))
+    return true
+  const earlierRuns = similarRuns.filter((other) => other.endS <= startS && other.endS > startS - BACKUP_LOOKBACK_S)
+  const usualVmids = new Set(earlierRuns.flatMap((other) => listGuestBackupResults(other).map(([vmid]) => vmid)))
+  const missedGuests = context.model.guests.filter((guest) => {
     if (guest.template || log?.guests[guest.vmid] !== undefined || (guest.createdS ?? 0) > endS) return false
     if (log?.unreached !== undefined) return log.unreached.includes(String(guest.vmid))
-    return usual.size > 0 ? usual.has(guest.vmid) : guest.node === node
+    return usualVmids.size > 0 ? usualVmids.has(guest.vmid) : guest.node === node
   })
-  if (meant.length === 0) return later.length > 0 || context.now.wallMs / 1000 - endS > EMPTY_ABORT_ALERT_S
-  return meant
-    .filter((guest) => willRepeat(guest, storage, context))
-    .every(({ vmid }) => byGuest.get(vmid)?.some((each) => each.endS > endS && maybeSameStorage(each.storage, storage)))
+  if (missedGuests.length === 0) return laterRuns.length > 0 || context.now.wallMs / 1000 - endS > EMPTY_ABORT_ALERT_S
+  return missedGuests
+    .filter((guest) => willBackUpAgain(guest, storage, context))
+    .every(({ vmid }) =>
+      byGuest.get(vmid)?.some((other) => other.endS > endS && maybeSameStorage(other.storage, storage)),
+    )
 }
 
-function abortedJobs(context: ClusterContext): readonly BackupRun[] {
-  const byNode = Map.groupBy(ledgerOf(context).runs.filter(isAbortedBackupRun), ({ node }) => node)
+function listAbortedJobs(context: ClusterContext): readonly BackupRun[] {
+  const byNode = Map.groupBy(getBackupIndex(context).runs.filter(isAbortedBackupRun), ({ node }) => node)
   return [...byNode.values()].flatMap((runs) => runs.find((run) => !areMissedGuestsBackedUp(run, context)) ?? [])
 }
 
@@ -92,33 +104,33 @@ function mayHideFailure(backups: readonly Pick<GuestBackup, 'ok' | 'storage'>[],
   return isUnread && backups.every(({ ok }) => ok) && backups.some(({ storage }) => storage !== undefined)
 }
 
-const UNREAD = 'The log of a later backup has not been read yet.'
+const UNREAD_LOG_REASON = 'The log of a later backup has not been read yet.'
 
 /** Reports a failed backup for the affected guest, or for the node if the job failed before it reached all its guests. */
-const backupFailed: CheckAlert = {
+const backupFailedAlert: CheckAlert = {
   severity: 'warning',
   about: 'guest-or-node',
   means: 'The last backup of a guest to one of its storages, or the last backup job on a node, failed.',
   firstStep: 'Check the backup task log.',
   forMs: 0,
   keepFiringMs: 0,
-  summary: (what) => `The last backup of ${what} failed`,
+  summary: (subjectName) => `The last backup of ${subjectName} failed`,
   failing(context) {
     const { model } = context
     if (!model.trusted) return []
     const guests = model.guests.flatMap((guest): Finding[] => {
-      const failures = unresolvedFailuresOf(guest, context)
+      const failures = listUnresolvedFailures(guest, context)
       return failures.slice(0, 1).map(({ node, endS }) => ({
         subject: guest.id,
         sentence: failures.map((failure) => describeFailedBackup(guest, failure, context)).join('; '),
         labels: { node },
-        suppressedBy: hasUnreadBackupLog(model.tasks, endS) ? UNREAD : undefined,
+        suppressedBy: hasUnreadBackupLog(model.tasks, endS) ? UNREAD_LOG_REASON : undefined,
       }))
     })
-    const nodes = abortedJobs(context).map(({ node, endS, status = 'no reason was logged' }) => ({
+    const nodes = listAbortedJobs(context).map(({ node, endS, status = 'no reason was logged' }) => ({
       subject: node,
       sentence: `The last backup job on ${node} failed: ${status}`,
-      suppressedBy: hasUnreadBackupLog(model.tasks, endS, node) ? UNREAD : undefined,
+      suppressedBy: hasUnreadBackupLog(model.tasks, endS, node) ? UNREAD_LOG_REASON : undefined,
     }))
     return [...guests, ...nodes]
   },
@@ -127,23 +139,25 @@ const backupFailed: CheckAlert = {
     if (!model.trusted || model.sections.tasks?.fresh !== true || hasUnreadBackupLog(model.tasks)) return false
     // Proxmox lists only recent tasks, so a failure that is no longer listed does not resolve the alert unless the
     // guest or node was removed.
-    const { runs, byGuest } = ledgerOf(context)
+    const { runs, byGuest } = getBackupIndex(context)
     if (!subject.includes('/')) {
-      const own = runs.filter(({ node }) => node === subject)
-      const outcomes = own.map((run) => ({ ok: !isAbortedBackupRun(run), storage: storageOfRun(run) }))
-      return !model.nodes.some(({ name }) => name === subject) || (own.length > 0 && !mayHideFailure(outcomes, context))
+      const nodeRuns = runs.filter(({ node }) => node === subject)
+      const outcomes = nodeRuns.map((run) => ({ ok: !isAbortedBackupRun(run), storage: findBackupRunStorage(run) }))
+      return (
+        !model.nodes.some(({ name }) => name === subject) || (nodeRuns.length > 0 && !mayHideFailure(outcomes, context))
+      )
     }
     const guest = findGuestById(model, subject)
     if (guest === undefined) return model.sections.resources?.fresh === true
     const backups = byGuest.get(guest.vmid)
     return guest.backupJob === 'disabled' || (backups !== undefined && !mayHideFailure(backups, context))
   },
-  resolution(subject, context) {
+  describeResolution(subject, context) {
     if (!subject.includes('/')) {
       return nodeResolutionMessage(({ name }) => `The backup jobs on ${name} are no longer failing.`)(subject, context)
     }
     return guestResolutionMessage((name, { vmid, backupJob }) => {
-      if (ledgerOf(context).byGuest.get(vmid)?.[0]?.ok === true) return `The last backup of ${name} succeeded.`
+      if (getBackupIndex(context).byGuest.get(vmid)?.[0]?.ok === true) return `The last backup of ${name} succeeded.`
       if (backupJob === 'disabled') return `The backup jobs for ${name} are disabled.`
       if (backupJob === 'enabled')
         return `The failed backup of ${name} is more than a day old, and no job is scheduled to retry it.`
@@ -156,7 +170,7 @@ const describeBackupCoverageResolution = guestResolutionMessage((name, { backupJ
   backupJob === 'enabled' ? `${name} is now in a backup job.` : `${name} is now exempt from backups.`,
 )
 
-const notBackedUp: CheckAlert = {
+const notBackedUpAlert: CheckAlert = {
   severity: 'warning',
   about: 'guest',
   means:
@@ -164,22 +178,22 @@ const notBackedUp: CheckAlert = {
   firstStep: 'Add the guest to a backup job, or tag it no-alert.',
   forMs: HOUR,
   keepFiringMs: 0,
-  summary: (what) => `${what} is not backed up`,
+  summary: (subjectName) => `${subjectName} is not backed up`,
   failing({ model: { backups, guests } }) {
     if (backups?.fresh !== true) return []
-    const without = guests.filter(({ backedUp }) => backedUp === false)
-    if (without.length === 0) return []
+    const uncoveredGuests = guests.filter(({ backedUp }) => backedUp === false)
+    if (uncoveredGuests.length === 0) return []
     // If no job is enabled at all, report that once instead of once per guest.
     if (!backups.value.jobs.some(({ enabled }) => enabled)) {
       return [{ subject: '', sentence: 'No backup job is enabled, so no guests are being backed up.' }]
     }
-    return without.map((guest) => ({
+    return uncoveredGuests.map((guest) => ({
       subject: guest.id,
-      sentence: `${guestTitle(guest)} is not in any ${guest.backupJob === 'disabled' ? 'enabled ' : ''}backup job.`,
+      sentence: `${formatGuestName(guest)} is not in any ${guest.backupJob === 'disabled' ? 'enabled ' : ''}backup job.`,
     }))
   },
   isKnown: ({ model: { backups, trusted } }) => trusted && backups?.fresh === true,
-  resolution(subject, context) {
+  describeResolution(subject, context) {
     const isAnyEnabled = context.model.backups?.value.jobs.some(({ enabled }) => enabled) === true
     if (subject === '')
       return isAnyEnabled ? 'A backup job is now enabled.' : 'There are no longer any guests that need a backup.'
@@ -195,5 +209,5 @@ export const backupResults: Check = {
   title: 'Backup results',
   area: 'backups',
   sections: ['tasks', 'backups'],
-  alerts: { PveBackupFailed: backupFailed, PveGuestNotBackedUp: notBackedUp },
+  alerts: { PveBackupFailed: backupFailedAlert, PveGuestNotBackedUp: notBackedUpAlert },
 }

@@ -1,15 +1,29 @@
 import { describe, expect, test } from 'vitest'
 import { buildClusterModel } from '../../cluster/model.ts'
-import { readTaskLog } from '../../cluster/task-log.ts'
-import { buildClusterViews, guest, NOW, NOW_S, read, type TestClusterSpec, task } from '../../cluster/testing/lab.ts'
+import { parseTaskLog } from '../../cluster/task-log.ts'
+import {
+  buildClusterViews,
+  guest,
+  NOW,
+  NOW_S,
+  type TestClusterSpec,
+  task,
+  timedReading,
+} from '../../cluster/testing/lab.ts'
 import type { BackupJob, Task } from '../../cluster/types.ts'
 import type { ClusterContext } from '../frame/check.ts'
-import { judge, Refusal, readWith, runScene, type Scene } from '../testing/scene.ts'
+import {
+  type CheckScenario,
+  evaluateCheck,
+  FailedRequest,
+  runCheckScenario,
+  runReadingWithResponses,
+} from '../testing/scenario.ts'
 import { backupDuration } from './backup-duration.ts'
 import { backupResults } from './backup-results.ts'
 import { backupSchedules } from './backup-schedules.ts'
 import { type JobMembers, jobMembers } from './jobs.ts'
-import { backupReportOf } from './report.ts'
+import { buildBackupReport } from './report.ts'
 import { type BackupHistory, backupHistory } from './runs.ts'
 
 const HOUR_S = 3_600
@@ -27,12 +41,12 @@ function run(startS: number, more: { options?: string; vmids?: number[]; node?: 
   const results = vmids.map((id) =>
     error ? `ERROR: Backup of VM ${id} failed - ${error}` : `INFO: Finished Backup of VM ${id} (1)`,
   )
-  const log = readTaskLog([`INFO: starting new backup job: vzdump ${options}`, ...results], true)
+  const log = parseTaskLog([`INFO: starting new backup job: vzdump ${options}`, ...results], true)
   const id = vmids.length === 1 ? `${vmids[0]}` : ''
   return task('vzdump', node, id, { startS, endS: startS + 60, status: error ? 'job errors' : 'OK', log })
 }
 
-type Situation = Omit<Scene, 'cluster'> &
+type Situation = Omit<CheckScenario, 'cluster'> &
   TestClusterSpec & {
     jobs?: BackupJob[]
     runs?: Task[]
@@ -43,17 +57,17 @@ type Situation = Omit<Scene, 'cluster'> &
 
 const clusterOf = ({ jobs = [NIGHTLY], notBackedUp = [], ...spec }: Situation): TestClusterSpec => ({
   ...{ guests: GUESTS, ...spec },
-  view: { backups: read({ jobs, notBackedUp }, 5, spec.now) },
+  view: { backups: timedReading({ jobs, notBackedUp }, 5, spec.now) },
 })
 const modelOf = (situation: Situation) => buildClusterModel(buildClusterViews(clusterOf(situation)), NOW)
 
 function membersAt(atS: number, situation: Situation, previous?: JobMembers) {
   const context = { clusters: [modelOf(situation)], now: { ...NOW, wallMs: atS * 1000 }, previous }
-  return readWith(jobMembers, {}, context).value as JobMembers
+  return runReadingWithResponses(jobMembers, {}, context).value as JobMembers
 }
 
 /** Unless `members` says otherwise, the watchdog has just started. `runs` are only in the nodes' archives. */
-function sceneOf(situation: Situation): Scene {
+function sceneOf(situation: Situation): CheckScenario {
   const { runs = [], history, members = membersAt(NOW_S - 60, situation), readings = [] } = situation
   const histories = NODES.map((node) => {
     return [
@@ -69,7 +83,7 @@ function sceneOf(situation: Situation): Scene {
   }
 }
 
-const schedules = (situation: Situation) => judge(backupSchedules, sceneOf(situation))
+const schedules = (situation: Situation) => evaluateCheck(backupSchedules, sceneOf(situation))
 const sentenceOf = (situation: Situation) => schedules(situation).observations[0]?.sentence
 const OVERDUE = 'PveBackupJobOverdue home/nightly/pve1'
 const firing = (key: string) => [{ name: key.split(' ')[0] ?? '', subject: key.split(' ')[1] ?? '', firing: true }]
@@ -128,7 +142,7 @@ describe('a missing backup', () => {
     startS: night(0),
     endS: night(0),
     status: "could not activate storage 'nas'",
-    log: readTaskLog([], true),
+    log: parseTaskLog([], true),
   })
 
   test.each<[string, Situation]>([
@@ -193,7 +207,7 @@ describe('a missing backup', () => {
   test.each<[string, Situation]>([
     ['a schedule that is not understood', { jobs: [{ ...NIGHTLY, schedule: 'at dawn' }] }],
     ['a log that cannot be read', { runs: [{ ...run(night(0)), log: 'unread' }] }],
-    ['an archive that cannot be read', { readings: [[backupHistory, 'pve2', new Refusal('server-error')]] }],
+    ['an archive that cannot be read', { readings: [[backupHistory, 'pve2', new FailedRequest('server-error')]] }],
   ])('%s is reported as unwatched, and ends no alert', (_, situation) => {
     const { failing, resolved } = schedules({ ...situation, open: firing(OVERDUE) })
     expect([failing, resolved]).toEqual([[expect.stringMatching(/^PveUnwatched /)], []])
@@ -224,21 +238,21 @@ describe('a missing backup', () => {
 
 describe('a backup that the watchdog made Proxmox skip', () => {
   const offAt = (atS: number) => ({
-    ownOutageAt: (node: string, wallMs: number) =>
+    explainWatchdogOutage: (node: string, wallMs: number) =>
       wallMs === atS * 1000 ? `the watchdog was power-cycling ${node}` : undefined,
   })
 
   test('one skipped night is a note that names the cause', () => {
-    const situation = { runs: [run(night(1))], clues: offAt(night(0)) }
+    const situation = { runs: [run(night(1))], evidence: offAt(night(0)) }
     expect(schedules(situation).failing).toEqual(['PveBackupSkipped home/nightly/pve1'])
     expect(sentenceOf(situation)).toContain('due at 2027-01-15 01:00, when the watchdog was power-cycling pve1.')
   })
 
   test.each<[string, Situation]>([
-    ['the night before is missing too', { runs: [run(night(2))], clues: offAt(night(0)) }],
+    ['the night before is missing too', { runs: [run(night(2))], evidence: offAt(night(0)) }],
     [
       'the job is weekly',
-      { jobs: [{ ...NIGHTLY, schedule: 'wed 01:00' }], runs: [run(night(9))], clues: offAt(night(2)) },
+      { jobs: [{ ...NIGHTLY, schedule: 'wed 01:00' }], runs: [run(night(9))], evidence: offAt(night(2)) },
     ],
   ])('a skipped backup is overdue if %s, and the cause is still named', (_, situation) => {
     expect(schedules(situation).failing).toEqual([OVERDUE])
@@ -250,7 +264,7 @@ describe('failures with several storages', () => {
   const FAILED = 'PveBackupFailed home/qemu/100'
   const toFar = (startS: number, error?: string) => run(startS, { options: '--all 1 --storage far', error })
   const results = (situation: Situation) =>
-    judge(backupResults, sceneOf({ jobs: [NIGHTLY, OFFSITE], open: firing(FAILED), ...situation }))
+    evaluateCheck(backupResults, sceneOf({ jobs: [NIGHTLY, OFFSITE], open: firing(FAILED), ...situation }))
 
   test('a failure stays while only another storage succeeds, even if it has left the task list', () => {
     const { failing, observations } = results({ runs: [toFar(night(2), 'no space')], tasks: [run(night(0))] })
@@ -260,7 +274,7 @@ describe('failures with several storages', () => {
 
   test('a failure does not end after a restart before the archive is read', () => {
     expect(
-      results({ tasks: [run(night(0))], readings: [[backupHistory, 'pve1', new Refusal('timeout')]] }).resolved,
+      results({ tasks: [run(night(0))], readings: [[backupHistory, 'pve1', new FailedRequest('timeout')]] }).resolved,
     ).toEqual([])
   })
 
@@ -273,7 +287,12 @@ describe('failures with several storages', () => {
 
   test('a job whose storage was missing is not made up for by the job of another storage', () => {
     const status = "could not activate storage 'far': no route"
-    const aborted = task('vzdump', 'pve1', '', { startS: night(1), endS: night(1), status, log: readTaskLog([], true) })
+    const aborted = task('vzdump', 'pve1', '', {
+      startS: night(1),
+      endS: night(1),
+      status,
+      log: parseTaskLog([], true),
+    })
     expect(results({ runs: [run(night(0)), aborted] }).failing).toEqual(['PveBackupFailed home/pve1'])
     expect(results({ runs: [toFar(night(0)), aborted] }).failing).toEqual([])
   })
@@ -291,7 +310,7 @@ test.each<[string, number, Situation, boolean]>([
   ],
 ])('a backup that has run for %s is judged by the limit and by past runs', (_, hours, situation, isLong) => {
   const tasks = [task('vzdump', 'pve1', '', { startS: NOW_S - hours * HOUR_S })]
-  expect(judge(backupDuration, sceneOf({ ...situation, tasks })).failing).toEqual(
+  expect(evaluateCheck(backupDuration, sceneOf({ ...situation, tasks })).failing).toEqual(
     isLong ? ['PveBackupRunningLong home/pve1'] : [],
   )
 })
@@ -315,7 +334,7 @@ describe('the history of a node', () => {
 
   test('each log is read once, and a later reading costs two requests', () => {
     const answers = answersOf([rowOf(night(0)), rowOf(night(0) - 9, 'qmstart'), rowOf(night(1))])
-    const first = readWith(backupHistory, answers)
+    const first = runReadingWithResponses(backupHistory, answers)
     const previous = first.value as BackupHistory
     expect(first.asked).toHaveLength(4)
     expect(previous).toMatchObject({
@@ -323,19 +342,19 @@ describe('the history of a node', () => {
       offsetS: 19_800,
       runs: Array(2).fill({ log: { command: { storage: 'nas', isAll: true } } }),
     })
-    expect(readWith(backupHistory, answers, { previous }).asked).toHaveLength(2)
+    expect(runReadingWithResponses(backupHistory, answers, { previous }).asked).toHaveLength(2)
   })
 
   test('a long archive may have lost its older tasks', () => {
     const rows = Array.from({ length: 500 }, (_, index) => rowOf(NOW_S - index, 'qmstart'))
-    expect(readWith(backupHistory, answersOf(rows)).value).toMatchObject({ fromS: NOW_S - 499 })
+    expect(runReadingWithResponses(backupHistory, answersOf(rows)).value).toMatchObject({ fromS: NOW_S - 499 })
   })
 })
 
 test('the report gives each guest the worst state of its jobs', () => {
   const jobs = [NIGHTLY, { ...OFFSITE, vmids: [101] }]
-  const { context } = runScene([backupSchedules], sceneOf({ jobs, runs: [run(night(0))] }))
-  expect(backupReportOf(context as ClusterContext)).toMatchObject({
+  const { context } = runCheckScenario([backupSchedules], sceneOf({ jobs, runs: [run(night(0))] }))
+  expect(buildBackupReport(context as ClusterContext)).toMatchObject({
     guests: [
       { state: 'ok', sentences: [] },
       { state: 'overdue', sentences: [expect.stringContaining('job offsite')] },
@@ -367,14 +386,18 @@ test('a month with migrations, new guests, restarts and a power failure at backu
     if (hour % 3 !== 0 || hour < 3) continue
     const now = { ...NOW, wallMs: (atS + 600) * 1000 }
     const clusters = [buildClusterModel(buildClusterViews(clusterOf({ jobs, guests, now })), now)]
-    members = readWith(jobMembers, {}, { clusters, now, previous: hour % 120 === 111 ? undefined : members })
-      .value as JobMembers
-    const clues = {
-      ownOutageAt: (_: string, wallMs: number) => (wallMs === night(6 - 17) * 1000 ? 'it was off' : undefined),
+    members = runReadingWithResponses(
+      jobMembers,
+      {},
+      { clusters, now, previous: hour % 120 === 111 ? undefined : members },
+    ).value as JobMembers
+    const evidence = {
+      explainWatchdogOutage: (_: string, wallMs: number) =>
+        wallMs === night(6 - 17) * 1000 ? 'it was off' : undefined,
     }
-    const { alerts } = runScene(
+    const { alerts } = runCheckScenario(
       [backupSchedules, backupResults, backupDuration],
-      sceneOf({ jobs, guests, runs, members, now, clues }),
+      sceneOf({ jobs, guests, runs, members, now, evidence }),
     )
     for (const { name, findings } of alerts) if (findings.length > 0) seen.add(`${name} on day ${day}`)
   }

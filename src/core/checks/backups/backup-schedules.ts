@@ -1,78 +1,89 @@
 import { NO_ALERT_TAG } from '../../cluster/backup-results.ts'
-import { guestTitle } from '../../cluster/guest-duty.ts'
-import { memoized } from '../../state/derived.ts'
+import { formatGuestName } from '../../cluster/guest-state.ts'
+import { memoizeByIdentity } from '../../state/memoize.ts'
 import { type Check, type CheckAlert, type ClusterContext, type Finding, MINUTE } from '../frame/check.ts'
-import { guestResolutionMessage, isGuestListFresh, samplesOf, shortList } from '../frame/subjects.ts'
-import { BACKUP_OVERDUE, type Duty, dutiesOf, type Miss, mayBeRunOf } from './duties.ts'
-import { enabledJobsOf, jobMembers, jobName } from './jobs.ts'
-import { backupHistory, ledgerOf, localTime } from './runs.ts'
+import { buildMetricSamples, formatTruncatedList, guestResolutionMessage, isGuestListFresh } from '../frame/subjects.ts'
+import {
+  BACKUP_OVERDUE_THRESHOLD,
+  type ExpectedBackup,
+  listExpectedBackups,
+  type MissedBackupDetails,
+  mayBelongToJob,
+} from './expected-backups.ts'
+import { formatBackupJobName, jobMembers, listEnabledJobs } from './jobs.ts'
+import { backupHistory, formatNodeTime, getBackupIndex } from './runs.ts'
 
-type MissedDuty = Duty & { readonly miss: Miss }
+type MissedBackup = ExpectedBackup & { readonly miss: MissedBackupDetails }
 
-const missedDutiesOf = memoized((context: ClusterContext) =>
-  dutiesOf(context).filter((duty): duty is MissedDuty => duty.miss !== undefined),
+const listMissedBackups = memoizeByIdentity((context: ClusterContext) =>
+  listExpectedBackups(context).filter((backup): backup is MissedBackup => backup.miss !== undefined),
 )
 
-const jobSubjectOf = ({ job, guest }: Duty) => `${job.id}/${guest.node}`
+const formatJobSubject = ({ job, guest }: ExpectedBackup) => `${job.id}/${guest.node}`
 
 /** Describes when the missed run was due and, if known, why the node could not start it. */
-function describeDueTime({ guest: { node }, miss: { dueS, ownCause } }: MissedDuty, context: ClusterContext): string {
+function describeDueTime(
+  { guest: { node }, miss: { dueS, watchdogCause } }: MissedBackup,
+  context: ClusterContext,
+): string {
   if (dueS === undefined) return ''
-  const due = ` It was last due at ${localTime(context, node, dueS)}`
-  if (ownCause !== undefined) return `${due}, when ${ownCause}.`
-  const bootedS = context.boots[node]?.bootedS ?? 0
+  const due = ` It was last due at ${formatNodeTime(context, node, dueS)}`
+  if (watchdogCause !== undefined) return `${due}, when ${watchdogCause}.`
+  const bootedS = context.boots[node]?.bootedAtS ?? 0
   return bootedS > dueS ? `${due}, and ${node} has booted since then, so it may have been off at the time.` : `${due}.`
 }
 
-function describeMissedJob(duties: readonly MissedDuty[], first: MissedDuty, context: ClusterContext): string {
+function describeMissedJob(backups: readonly MissedBackup[], first: MissedBackup, context: ClusterContext): string {
   const { job, guest } = first
-  const run = ledgerOf(context).runs.find((each) => each.node === guest.node && mayBeRunOf(job, each))
-  const what =
+  const run = getBackupIndex(context).runs.find((task) => task.node === guest.node && mayBelongToJob(job, task))
+  const lastRunText =
     run === undefined
       ? `has never run on ${guest.node}, according to the available task history`
-      : `has not run on ${guest.node} since ${localTime(context, guest.node, run.startS)}`
-  const names = shortList(duties.map((duty) => guestTitle(duty.guest)))
-  return `Backup job ${jobName(job)} ${what}.${describeDueTime(first, context)} Not backed up: ${names}.`
+      : `has not run on ${guest.node} since ${formatNodeTime(context, guest.node, run.startS)}`
+  const names = formatTruncatedList(backups.map((backup) => formatGuestName(backup.guest)))
+  return `Backup job ${formatBackupJobName(job)} ${lastRunText}.${describeDueTime(first, context)} Not backed up: ${names}.`
 }
 
 /** Explains the missing backup of one guest. */
-export function describeMissedBackup(duty: MissedDuty, context: ClusterContext): string {
-  const { job, guest, lastGood, miss } = duty
-  const since = lastGood && `has not been backed up since ${localTime(context, guest.node, lastGood.endS)}`
-  const why = miss.hasJobRun ? `ran on ${guest.node} but skipped this guest` : `did not run on ${guest.node}`
-  return `${guestTitle(guest)} ${since ?? 'has no backup on record'}: job ${jobName(job)} ${why}.${describeDueTime(duty, context)}`
+export function describeMissedBackup(backup: MissedBackup, context: ClusterContext): string {
+  const { job, guest, lastGood, miss } = backup
+  const since = lastGood && `has not been backed up since ${formatNodeTime(context, guest.node, lastGood.endS)}`
+  const cause = miss.hasJobRun ? `ran on ${guest.node} but skipped this guest` : `did not run on ${guest.node}`
+  return `${formatGuestName(guest)} ${since ?? 'has no backup on record'}: job ${formatBackupJobName(job)} ${cause}.${describeDueTime(backup, context)}`
 }
 
-function findingsOf(
-  duties: readonly MissedDuty[],
-  subjectOf: (duty: MissedDuty) => string,
-  describe: (duties: readonly MissedDuty[], first: MissedDuty) => string,
+function groupIntoFindings(
+  backups: readonly MissedBackup[],
+  getSubject: (backup: MissedBackup) => string,
+  describe: (backups: readonly MissedBackup[], first: MissedBackup) => string,
 ): Finding[] {
-  return [...Map.groupBy(duties, subjectOf)].flatMap(([subject, own]) =>
-    own
+  return [...Map.groupBy(backups, getSubject)].flatMap(([subject, group]) =>
+    group
       .slice(0, 1)
-      .map((first) => ({ subject, sentence: describe(own, first), suppressedBy: first.miss.suppressedBy })),
+      .map((first) => ({ subject, sentence: describe(group, first), suppressedBy: first.miss.suppressedBy })),
   )
 }
 
 /** Builds an `isKnown` function that reports whether the state of every backup belonging to a subject is known. */
-function areBackupStatesKnown(subjectOf: (duty: Duty) => string): NonNullable<CheckAlert['isKnown']> {
+function areBackupStatesKnown(getSubject: (backup: ExpectedBackup) => string): NonNullable<CheckAlert['isKnown']> {
   return (context, subject) =>
     isGuestListFresh(context) &&
     context.model.backups?.fresh === true &&
-    !dutiesOf(context).some((duty) => duty.state === 'unknown' && subjectOf(duty) === subject)
+    !listExpectedBackups(context).some((backup) => backup.state === 'unknown' && getSubject(backup) === subject)
 }
 
 function describeJobResolution(subject: string, context: ClusterContext): string {
   const [id, node] = subject.split('/')
-  const states = new Set(dutiesOf(context).flatMap((duty) => (jobSubjectOf(duty) === subject ? duty.state : [])))
+  const states = new Set(
+    listExpectedBackups(context).flatMap((backup) => (formatJobSubject(backup) === subject ? backup.state : [])),
+  )
   if (states.size === 0) return `Backup job ${id} is disabled, was removed, or no longer has any guests on ${node}.`
   if (states.has('overdue')) return `The backups that job ${id} missed on ${node} are now covered by another alert.`
   if (states.has('failed')) return `Backup job ${id} ran again on ${node}, but it failed.`
   return `The backups of job ${id} on ${node} are up to date.`
 }
 
-const jobOverdue: CheckAlert = {
+const jobOverdueAlert: CheckAlert = {
   severity: 'warning',
   about: ['backup_job', 'node'],
   means: 'An enabled backup job has not run on a node at its scheduled time, or has never run.',
@@ -83,16 +94,16 @@ const jobOverdue: CheckAlert = {
   expectedInPowerFailure: true,
   summary: (_, { backup_job, node }) => `Backup job ${backup_job} has not run on ${node}`,
   failing: (context) =>
-    findingsOf(
-      missedDutiesOf(context).filter(({ miss }) => !miss.isExcused && !miss.hasJobRun),
-      jobSubjectOf,
-      (duties, first) => describeMissedJob(duties, first, context),
+    groupIntoFindings(
+      listMissedBackups(context).filter(({ miss }) => !miss.isCausedByWatchdog && !miss.hasJobRun),
+      formatJobSubject,
+      (backups, first) => describeMissedJob(backups, first, context),
     ),
-  isKnown: areBackupStatesKnown(jobSubjectOf),
-  resolution: describeJobResolution,
+  isKnown: areBackupStatesKnown(formatJobSubject),
+  describeResolution: describeJobResolution,
 }
 
-const guestOverdue: CheckAlert = {
+const guestOverdueAlert: CheckAlert = {
   severity: 'warning',
   about: 'guest',
   means: 'A guest has missed its backup although the job ran, for example because it was on a node that was off.',
@@ -100,20 +111,22 @@ const guestOverdue: CheckAlert = {
   forMs: 5 * MINUTE,
   keepFiringMs: 0,
   expectedInPowerFailure: true,
-  summary: (what) => `The backup of ${what} is overdue`,
+  summary: (subjectName) => `The backup of ${subjectName} is overdue`,
   failing(context) {
-    const open = new Set(context.open('PveBackupOverdue').map(({ subject }) => subject))
-    const isReported = ({ miss, guest }: MissedDuty) =>
-      !miss.isExcused && (miss.hasJobRun || open.has(guest.id)) && !guest.tags.includes(NO_ALERT_TAG)
-    return findingsOf(
-      missedDutiesOf(context).filter(isReported),
+    const openSubjects = new Set(context.open('PveBackupOverdue').map(({ subject }) => subject))
+    const isReported = ({ miss, guest }: MissedBackup) =>
+      !miss.isCausedByWatchdog && (miss.hasJobRun || openSubjects.has(guest.id)) && !guest.tags.includes(NO_ALERT_TAG)
+    return groupIntoFindings(
+      listMissedBackups(context).filter(isReported),
       ({ guest }) => guest.id,
-      (duties) => duties.map((duty) => describeMissedBackup(duty, context)).join(' '),
+      (backups) => backups.map((backup) => describeMissedBackup(backup, context)).join(' '),
     )
   },
   isKnown: areBackupStatesKnown(({ guest }) => guest.id),
-  resolution(subject, context) {
-    const states = new Set(dutiesOf(context).flatMap(({ guest, state }) => (guest.id === subject ? state : [])))
+  describeResolution(subject, context) {
+    const states = new Set(
+      listExpectedBackups(context).flatMap(({ guest, state }) => (guest.id === subject ? state : [])),
+    )
     return guestResolutionMessage((name) => {
       if (states.has('failed')) return `A backup of ${name} was attempted again, but it failed.`
       return states.has('ok') ? `${name} has been backed up.` : `No backup of ${name} is currently due.`
@@ -121,7 +134,7 @@ const guestOverdue: CheckAlert = {
   },
 }
 
-const skipped: CheckAlert = {
+const backupSkippedAlert: CheckAlert = {
   severity: 'info',
   about: ['backup_job', 'node'],
   means:
@@ -132,17 +145,17 @@ const skipped: CheckAlert = {
   expectedInPowerFailure: true,
   summary: (_, { backup_job, node }) => `Backup job ${backup_job} was skipped on ${node}`,
   failing: (context) =>
-    findingsOf(
-      missedDutiesOf(context).filter(({ miss }) => miss.isExcused),
-      ({ job, miss }) => `${job.id}/${miss.offNode}`,
-      (duties, first) =>
-        `Proxmox skipped backup job ${jobName(first.job)}.${describeDueTime(first, context)} Not backed up: ${shortList(duties.map(({ guest }) => guestTitle(guest)))}.`,
+    groupIntoFindings(
+      listMissedBackups(context).filter(({ miss }) => miss.isCausedByWatchdog),
+      ({ job, miss }) => `${job.id}/${miss.nodeAtDueTime}`,
+      (backups, first) =>
+        `Proxmox skipped backup job ${formatBackupJobName(first.job)}.${describeDueTime(first, context)} Not backed up: ${formatTruncatedList(backups.map(({ guest }) => formatGuestName(guest)))}.`,
     ),
   // Check the job on all nodes, because the guests may have moved since.
   isKnown: (context, subject) => areBackupStatesKnown(({ job }) => job.id)(context, subject.split('/')[0] ?? ''),
-  resolution(subject, context) {
+  describeResolution(subject, context) {
     const [id] = subject.split('/')
-    return missedDutiesOf(context).some(({ job }) => job.id === id)
+    return listMissedBackups(context).some(({ job }) => job.id === id)
       ? `Backup job ${id} is now reported as overdue.`
       : `Backup job ${id} no longer has any missing backups.`
   },
@@ -154,11 +167,15 @@ export const backupSchedules: Check = {
   area: 'backups',
   sections: ['resources', 'tasks', 'backups'],
   readings: [backupHistory, jobMembers],
-  thresholds: [BACKUP_OVERDUE],
-  alerts: { PveBackupJobOverdue: jobOverdue, PveBackupOverdue: guestOverdue, PveBackupSkipped: skipped },
-  applies: ({ model }) => model.backups === undefined || enabledJobsOf(model).length > 0,
+  thresholds: [BACKUP_OVERDUE_THRESHOLD],
+  alerts: {
+    PveBackupJobOverdue: jobOverdueAlert,
+    PveBackupOverdue: guestOverdueAlert,
+    PveBackupSkipped: backupSkippedAlert,
+  },
+  applies: ({ model }) => model.backups === undefined || listEnabledJobs(model).length > 0,
   unwatched: (context) =>
-    [...new Set(dutiesOf(context).flatMap(({ blindness }) => blindness ?? []))].map((why) => ({
+    [...new Set(listExpectedBackups(context).flatMap(({ unknownReason }) => unknownReason ?? []))].map((why) => ({
       what: 'the scheduled backups',
       why,
     })),
@@ -167,9 +184,9 @@ export const backupSchedules: Check = {
       help: 'Number of guests on a node that are missing a scheduled backup from this job.',
       labels: ['backup_job', 'node'],
       samples: (context) =>
-        samplesOf([...Map.groupBy(dutiesOf(context), jobSubjectOf).values()], (duties) => [
-          { backup_job: duties[0]?.job.id ?? '', node: duties[0]?.guest.node ?? '' },
-          duties.some(({ state }) => state === 'unknown') ? undefined : duties.filter(({ miss }) => miss).length,
+        buildMetricSamples([...Map.groupBy(listExpectedBackups(context), formatJobSubject).values()], (backups) => [
+          { backup_job: backups[0]?.job.id ?? '', node: backups[0]?.guest.node ?? '' },
+          backups.some(({ state }) => state === 'unknown') ? undefined : backups.filter(({ miss }) => miss).length,
         ]),
     },
   },

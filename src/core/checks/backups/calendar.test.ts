@@ -1,5 +1,5 @@
 import { expect, test } from 'vitest'
-import { type Calendar, lastDueS, longestGapS, parseCalendar, timeText } from './calendar.ts'
+import { type Calendar, findLastDueS, formatTimestamp, longestGapS, parseCalendar } from './calendar.ts'
 
 /** Wednesday, 4 March 2026, 12:10 UTC. */
 const NOW_S = 1_772_626_200
@@ -24,17 +24,17 @@ test.each([
   ['yearly', '2026-01-01 00:00', 366 * 24],
   ['2025-12-24 18:00', '2025-12-24 18:00', undefined],
 ])('the schedule %s was last due at %s, and pauses for at most %s hours', (schedule, due, gap) => {
-  expect(timeText(lastDueS(calendar(schedule), NOW_S, 0) ?? 0, 0)).toBe(due)
+  expect(formatTimestamp(findLastDueS(calendar(schedule), NOW_S, 0) ?? 0, 0)).toBe(due)
   expect(longestGapS(calendar(schedule), NOW_S)).toBe(gap && gap * HOUR_S)
 })
 
 test('a schedule follows the zone of the node unless it says UTC', () => {
-  expect(timeText(lastDueS(calendar('thu 01:00'), NOW_S, 13 * HOUR_S) ?? 0)).toBe('2026-03-04 12:00 UTC')
-  expect(timeText(lastDueS(calendar('daily UTC'), NOW_S, 13 * HOUR_S) ?? 0)).toBe('2026-03-04 00:00 UTC')
+  expect(formatTimestamp(findLastDueS(calendar('thu 01:00'), NOW_S, 13 * HOUR_S) ?? 0)).toBe('2026-03-04 12:00 UTC')
+  expect(formatTimestamp(findLastDueS(calendar('daily UTC'), NOW_S, 13 * HOUR_S) ?? 0)).toBe('2026-03-04 00:00 UTC')
 })
 
 test('a date in the future has never been due', () => {
-  expect(lastDueS(calendar('2030-01-01'), NOW_S, 0)).toBeUndefined()
+  expect(findLastDueS(calendar('2030-01-01'), NOW_S, 0)).toBeUndefined()
 })
 
 test.each(['', 'UTC', 'someday', '25:00', 'mon..', '1:2:3:4', 'constructor', '*-*~1'])(

@@ -7,16 +7,16 @@ const DAY_S = 86_400
 /** How far back to search for a due time. A job that was last due earlier than this is not expected to run. */
 const MAX_DAYS_BACK = 400
 
-type Field = (value: number) => boolean
+type FieldMatcher = (value: number) => boolean
 
 export type Calendar = {
   readonly isUtc: boolean
-  readonly isDay: (daysSince1970: number) => boolean
+  readonly matchesDay: (daysSince1970: number) => boolean
   /** The seconds since midnight at which the event is due, latest first. */
   readonly timesS: readonly number[]
 }
 
-const KEYWORDS: ReadonlyMap<string, string> = new Map([
+const SCHEDULE_SHORTHANDS: ReadonlyMap<string, string> = new Map([
   ['minutely', '*:*'],
   ['hourly', '*:0'],
   ['daily', '0:0'],
@@ -29,13 +29,13 @@ const KEYWORDS: ReadonlyMap<string, string> = new Map([
   ['annually', '1-1'],
 ])
 const WEEKDAYS = ['monday', 'tuesday', 'wednesday', 'thursday', 'friday', 'saturday', 'sunday']
-const EVENT =
+const CALENDAR_EVENT_PATTERN =
   /^([a-z][a-z,.]*)? *(?:(?:([^ :-]+)-)?([^ :-]+)-([^ :-]+)(?: +|$))?(?:(?:([^ :]+):)?([^ :]+)(?::[^ :]+)?)?$/i
 
 /** Parses a schedule such as `mon..fri 21:00`, `*\/2:30` or `sat *-1..7 03:00`. Returns undefined if it is not valid. */
 export function parseCalendar(schedule: string): Calendar | undefined {
   const text = schedule.trim().replace(/ *UTC$/, '')
-  const parts = text === '' ? null : EVENT.exec(KEYWORDS.get(text) ?? text)
+  const parts = text === '' ? null : CALENDAR_EVENT_PATTERN.exec(SCHEDULE_SHORTHANDS.get(text) ?? text)
   if (parts === null) return undefined
   const [, weekdays, years, months, days, hours, minutes] = parts
   const weekday = weekdays === undefined ? () => true : parseWeekdays(weekdays)
@@ -47,15 +47,15 @@ export function parseCalendar(schedule: string): Calendar | undefined {
   for (let time = 1439; time >= 0; time -= 1)
     if (hour(Math.floor(time / 60)) && minute(time % 60)) timesS.push(time * 60)
   if (timesS.length === 0) return undefined
-  const isDay = (daysSince1970: number) => {
-    const date = dateOf(daysSince1970)
+  const matchesDay = (daysSince1970: number) => {
+    const date = toCivilDate(daysSince1970)
     return weekday((daysSince1970 + 3) % 7) && year(date.year) && month(date.month) && day(date.day)
   }
-  return { isUtc: schedule.trim().endsWith('UTC'), isDay, timesS }
+  return { isUtc: schedule.trim().endsWith('UTC'), matchesDay, timesS }
 }
 
-function parseField(text: string | undefined, first: number): Field | undefined {
-  const ranges: Field[] = []
+function parseField(text: string | undefined, first: number): FieldMatcher | undefined {
+  const ranges: FieldMatcher[] = []
   for (const item of (text ?? '*').split(',')) {
     const [, start, end, step] = /^(\*|\d+)(?:\.\.(\d+))?(?:\/(\d+))?$/.exec(item) ?? []
     if (start === undefined) return undefined
@@ -67,11 +67,11 @@ function parseField(text: string | undefined, first: number): Field | undefined 
 }
 
 /** Parses a list of weekdays, numbering Monday as 0. A range such as `sat..mon` wraps around. */
-function parseWeekdays(text: string): Field | undefined {
+function parseWeekdays(text: string): FieldMatcher | undefined {
   const days = new Set<number>()
   for (const item of text.toLowerCase().split(',')) {
-    const ends = item.split('..').map((name) => WEEKDAYS.findIndex((day) => day === name || day.slice(0, 3) === name))
-    const [from = -1, to = from] = ends
+    const bounds = item.split('..').map((name) => WEEKDAYS.findIndex((day) => day === name || day.slice(0, 3) === name))
+    const [from = -1, to = from] = bounds
     if (from < 0 || to < 0) return undefined
     for (let step = 0; step <= (to - from + 7) % 7; step += 1) days.add((from + step) % 7)
   }
@@ -79,12 +79,16 @@ function parseWeekdays(text: string): Field | undefined {
 }
 
 /** Returns the last time up to `atS` at which the event was due. `offsetS` is the node's local time minus UTC. */
-export function lastDueS({ isUtc, isDay, timesS }: Calendar, atS: number, offsetS: number): number | undefined {
+export function findLastDueS(
+  { isUtc, matchesDay, timesS }: Calendar,
+  atS: number,
+  offsetS: number,
+): number | undefined {
   const shiftS = isUtc ? 0 : offsetS
   const today = Math.floor((atS + shiftS) / DAY_S)
   for (let day = today; day > today - MAX_DAYS_BACK; day -= 1) {
     const midnightS = day * DAY_S - shiftS
-    const timeS = isDay(day) ? timesS.find((each) => midnightS + each <= atS) : undefined
+    const timeS = matchesDay(day) ? timesS.find((dueTimeS) => midnightS + dueTimeS <= atS) : undefined
     if (timeS !== undefined) return midnightS + timeS
   }
   return undefined
@@ -94,32 +98,32 @@ export function lastDueS({ isUtc, isDay, timesS }: Calendar, atS: number, offset
  * Returns the longest gap between two runs in the last 800 days, or undefined if the event was due on fewer than two
  * days.
  */
-export function longestGapS({ isDay, timesS }: Calendar, atS: number): number | undefined {
+export function longestGapS({ matchesDay, timesS }: Calendar, atS: number): number | undefined {
   const [latestS = 0] = timesS
   const earliestS = timesS.at(-1) ?? 0
   const today = Math.floor(atS / DAY_S)
   let longestS = 0
-  let later: number | undefined
+  let nextDueDay: number | undefined
   for (let day = today; day > today - 2 * MAX_DAYS_BACK; day -= 1) {
-    if (!isDay(day)) continue
-    if (later !== undefined) longestS = Math.max(longestS, (later - day) * DAY_S + earliestS - latestS)
-    later = day
+    if (!matchesDay(day)) continue
+    if (nextDueDay !== undefined) longestS = Math.max(longestS, (nextDueDay - day) * DAY_S + earliestS - latestS)
+    nextDueDay = day
   }
   if (longestS === 0) return undefined
   return Math.max(longestS, ...timesS.map((timeS, index) => timeS - (timesS[index + 1] ?? timeS)))
 }
 
 /** Formats a time such as `2026-03-01 02:00`, in the node's zone if its offset is known and otherwise in UTC. */
-export function timeText(atS: number, offsetS?: number): string {
+export function formatTimestamp(atS: number, offsetS?: number): string {
   const localS = Math.floor(atS + (offsetS ?? 0))
-  const { year, month, day } = dateOf(Math.floor(localS / DAY_S))
-  const two = (value: number) => String(Math.floor(value)).padStart(2, '0')
-  const clock = `${two((localS % DAY_S) / 3600)}:${two((localS % 3600) / 60)}`
-  return `${year}-${two(month)}-${two(day)} ${clock}${offsetS === undefined ? ' UTC' : ''}`
+  const { year, month, day } = toCivilDate(Math.floor(localS / DAY_S))
+  const padTwoDigits = (value: number) => String(Math.floor(value)).padStart(2, '0')
+  const clock = `${padTwoDigits((localS % DAY_S) / 3600)}:${padTwoDigits((localS % 3600) / 60)}`
+  return `${year}-${padTwoDigits(month)}-${padTwoDigits(day)} ${clock}${offsetS === undefined ? ' UTC' : ''}`
 }
 
 /** Converts a day number to a date with Howard Hinnant's civil_from_days, because the core must not use Date. */
-function dateOf(daysSince1970: number): { year: number; month: number; day: number } {
+function toCivilDate(daysSince1970: number): { year: number; month: number; day: number } {
   const shifted = daysSince1970 + 719_468
   const era = Math.floor(shifted / 146_097)
   const dayOfEra = shifted - era * 146_097

@@ -1,25 +1,25 @@
 import { jobCoversGuest } from '../../cluster/backup-results.ts'
 import type { ClusterModel, GuestModel } from '../../cluster/model-types.ts'
 import type { BackupJob } from '../../cluster/types.ts'
-import { memoized } from '../../state/derived.ts'
+import { memoizeByIdentity } from '../../state/memoize.ts'
 import { MINUTE } from '../frame/check.ts'
 import type { Reading } from '../frame/reading.ts'
 import { type Calendar, longestGapS, parseCalendar } from './calendar.ts'
 
-const scheduleOf = memoized((job: BackupJob): { readonly calendar?: Calendar; gapS?: number } => ({
+const getCachedSchedule = memoizeByIdentity((job: BackupJob): { readonly calendar?: Calendar; gapS?: number } => ({
   calendar: parseCalendar(job.schedule ?? ''),
 }))
 
-export const calendarOf = (job: BackupJob) => scheduleOf(job).calendar
+export const getJobCalendar = (job: BackupJob) => getCachedSchedule(job).calendar
 
 /** Returns the longest gap between two runs of a job, or undefined if the job does not repeat. */
-export function longestGapOf(job: BackupJob, nowS: number): number | undefined {
-  const schedule = scheduleOf(job)
+export function getLongestJobGapS(job: BackupJob, nowS: number): number | undefined {
+  const schedule = getCachedSchedule(job)
   schedule.gapS ??= (schedule.calendar && longestGapS(schedule.calendar, nowS)) ?? 0
   return schedule.gapS || undefined
 }
 
-export function enabledJobsOf({ backups }: ClusterModel): readonly BackupJob[] {
+export function listEnabledJobs({ backups }: ClusterModel): readonly BackupJob[] {
   return backups?.value.jobs.filter(({ enabled }) => enabled) ?? []
 }
 
@@ -28,12 +28,12 @@ export function enabledJobsOf({ backups }: ClusterModel): readonly BackupJob[] {
  * guest is included in a pool job only if `isInPool` returns true, or if Proxmox reports that the guest is in a job and
  * no other job could cover it.
  */
-export function guestsOfJob(model: ClusterModel, job: BackupJob, isInPool?: (guest: GuestModel) => boolean) {
-  const others = model.backups?.value.jobs.filter((other) => other !== job) ?? []
+export function listJobGuests(model: ClusterModel, job: BackupJob, isInPool?: (guest: GuestModel) => boolean) {
+  const otherJobs = model.backups?.value.jobs.filter((other) => other !== job) ?? []
   return model.guests.filter((guest) => {
     if (guest.template || guest.backupJob === 'none' || !jobCoversGuest(job, guest.row)) return false
     if (job.pool === undefined || guest.row.pool !== undefined) return true
-    return isInPool?.(guest) === true || !others.some((other) => jobCoversGuest(other, guest.row))
+    return isInPool?.(guest) === true || !otherJobs.some((other) => jobCoversGuest(other, guest.row))
   })
 }
 
@@ -41,12 +41,12 @@ export type JobMembers = {
   /** When the jobs were first seen. Undefined until they have been read. */
   readonly firstS?: number
   /**
-   * When each guest was first seen in a job with the job's current schedule and storage, keyed by `jobKeyOf` and VMID.
+   * When each guest was first seen in a job with the job's current schedule and storage, keyed by `backupJobKey` and VMID.
    */
   readonly sinceS: Readonly<Record<string, Readonly<Record<number, number>>>>
 }
 
-export const jobKeyOf = ({ id, schedule, storage }: BackupJob) => `${id} ${storage} ${schedule}`
+export const backupJobKey = ({ id, schedule, storage }: BackupJob) => `${id} ${storage} ${schedule}`
 
 /**
  * Records when each guest was first seen in each job, because Proxmox does not record when a job was created or edited.
@@ -55,7 +55,7 @@ export const jobKeyOf = ({ id, schedule, storage }: BackupJob) => `${id} ${stora
 export const jobMembers: Reading<JobMembers> = {
   name: 'backup-job-members',
   what: 'the backup job changes',
-  per: 'source',
+  scope: 'source',
   everyMs: MINUTE,
   isStored: true,
   needs: [],
@@ -64,10 +64,13 @@ export const jobMembers: Reading<JobMembers> = {
       return previous
     }
     const nowS = Math.floor(now.wallMs / 1000)
-    const jobs = enabledJobsOf(model).map((job) => {
-      const before = previous.sinceS[jobKeyOf(job)]
+    const jobs = listEnabledJobs(model).map((job) => {
+      const previousSinceS = previous.sinceS[backupJobKey(job)]
       const guests = model.guests.filter(({ row, backupJob }) => backupJob !== 'none' && jobCoversGuest(job, row))
-      return [jobKeyOf(job), Object.fromEntries(guests.map(({ vmid }) => [vmid, before?.[vmid] ?? nowS]))] as const
+      return [
+        backupJobKey(job),
+        Object.fromEntries(guests.map(({ vmid }) => [vmid, previousSinceS?.[vmid] ?? nowS])),
+      ] as const
     })
     return { firstS: previous.firstS ?? nowS, sinceS: Object.fromEntries(jobs) }
   },
@@ -77,7 +80,7 @@ export const jobMembers: Reading<JobMembers> = {
  * Returns a name such as `nightly (01:00, to nas)`. It includes the schedule and storage because Proxmox generates job
  * IDs, which users rarely recognize.
  */
-export function jobName({ id, schedule, storage }: BackupJob): string {
+export function formatBackupJobName({ id, schedule, storage }: BackupJob): string {
   const details = [schedule, storage && `to ${storage}`].filter(Boolean)
   return details.length === 0 ? id : `${id} (${details.join(', ')})`
 }

@@ -10,16 +10,16 @@ const DEFAULT_SCHEDULE = '*/15'
  * Unrecognized schedules count as daily.
  */
 export function scheduleIntervalS(schedule = DEFAULT_SCHEDULE): number {
-  const words = schedule.trim().toLowerCase()
-  const named = NAMED_SCHEDULE_INTERVALS_S[words]
-  if (named !== undefined) return named
+  const normalized = schedule.trim().toLowerCase()
+  const namedIntervalS = NAMED_SCHEDULE_INTERVALS_S[normalized]
+  if (namedIntervalS !== undefined) return namedIntervalS
   // A schedule that names weekdays can have a gap of up to a week.
-  if (/\b(?:mon|tue|wed|thu|fri|sat|sun)/.test(words)) return 7 * DAY_S
-  const minutes = /^(?:\*:)?(?:\d+)?[*]?\/(\d+)$/.exec(words)?.[1]
+  if (/\b(?:mon|tue|wed|thu|fri|sat|sun)/.test(normalized)) return 7 * DAY_S
+  const minutes = /^(?:\*:)?(?:\d+)?[*]?\/(\d+)$/.exec(normalized)?.[1]
   if (minutes !== undefined) return Number(minutes) * MINUTE_S
-  const hours = /^(?:\*|\d+)\/(\d+):\d+$/.exec(words)?.[1]
+  const hours = /^(?:\*|\d+)\/(\d+):\d+$/.exec(normalized)?.[1]
   if (hours !== undefined) return Number(hours) * HOUR_S
-  if (/^\*:\d+(?:,\d+)*$/.test(words) || /^\d+(?:,\d+)*$/.test(words)) return HOUR_S
+  if (/^\*:\d+(?:,\d+)*$/.test(normalized) || /^\d+(?:,\d+)*$/.test(normalized)) return HOUR_S
   return DAY_S
 }
 

@@ -1,6 +1,6 @@
-import { guestTitle, whyNotReplicated } from '../../cluster/guest-duty.ts'
+import { explainIdleReplication, formatGuestName } from '../../cluster/guest-state.ts'
 import type { ClusterModel } from '../../cluster/model-types.ts'
-import type { Replication } from '../../cluster/types.ts'
+import type { ReplicationStatus } from '../../cluster/types.ts'
 import { type Check, type CheckAlert, type ClusterContext, MINUTE } from '../frame/check.ts'
 import { scheduleIntervalS } from './replication-schedule.ts'
 
@@ -14,24 +14,24 @@ const isReplicationJobKnown: NonNullable<CheckAlert['isKnown']> = ({ model }, su
   return model.trusted && (job === undefined ? model.sections.replication?.fresh === true : job.fresh)
 }
 
-function replicatedGuestName({ guest: vmid }: Replication, { model }: ClusterContext): string {
-  const guest = model.guests.find((each) => each.vmid === vmid)
-  return guest === undefined ? `guest ${vmid}` : guestTitle(guest)
+function replicatedGuestName({ guest: vmid }: ReplicationStatus, { model }: ClusterContext): string {
+  const guest = model.guests.find((candidate) => candidate.vmid === vmid)
+  return guest === undefined ? `guest ${vmid}` : formatGuestName(guest)
 }
 
 /**
- * Builds the function that describes how a replication alert ended. `recovered` is the text for a job that is still
+ * Builds the function that describes how a replication alert ended. `recoveredText` is the text for a job that is still
  * enabled.
  */
-function replicationResolutionMessage(recovered: string): CheckAlert['resolution'] {
+function replicationResolutionMessage(recoveredText: string): CheckAlert['describeResolution'] {
   return (id, { model }) => {
-    const job = model.replication.find((each) => each.id === id)
+    const job = model.replication.find((candidate) => candidate.id === id)
     if (job === undefined) return `Replication job ${id} was removed.`
-    return `Replication job ${id} ${job.idle === undefined ? recovered : `is ${job.idle}`}.`
+    return `Replication job ${id} ${job.idle === undefined ? recoveredText : `is ${job.idle}`}.`
   }
 }
 
-const replicationFailed: CheckAlert = {
+const replicationFailedAlert: CheckAlert = {
   severity: 'warning',
   about: 'job',
   means: 'A replication job failed when it last ran.',
@@ -39,7 +39,7 @@ const replicationFailed: CheckAlert = {
   forMs: 5 * MINUTE,
   keepFiringMs: 0,
   expectedInPowerFailure: true,
-  summary: (what) => `Replication job ${what} is failing`,
+  summary: (subjectName) => `Replication job ${subjectName} is failing`,
   failing: (context) =>
     activeReplicationJobs(context.model)
       .filter(({ failures, error }) => failures > 0 || error !== undefined)
@@ -47,22 +47,22 @@ const replicationFailed: CheckAlert = {
         subject: job.id,
         sentence: `Replication job ${job.id} for ${replicatedGuestName(job, context)} from ${job.source} to ${job.target} failed${job.error === undefined ? '.' : `: ${job.error}`}`,
         suppressedBy:
-          whyNotReplicated(job, context.model, context.clues.nodesExpectedDown) ??
+          explainIdleReplication(job, context.model, context.evidence.nodesExpectedDown) ??
           rebootSuppressionReason(job, context),
       })),
   isKnown: isReplicationJobKnown,
-  resolution: replicationResolutionMessage('succeeded'),
+  describeResolution: replicationResolutionMessage('succeeded'),
 }
 
 /** Explains a failure that is due to a reboot of the source or target node. Proxmox retries such jobs by itself. */
 function rebootSuppressionReason(
-  { source, target, lastTryS }: Replication,
+  { source, target, lastTryS }: ReplicationStatus,
   { boots, stops, model }: ClusterContext,
 ): string | undefined {
   const nowS = model.at.wallMs / 1000
   for (const node of [source, target]) {
     if (stops[node]?.kind === 'rebooting') return `${node} is being rebooted.`
-    const bootedS = boots[node]?.bootedS ?? 0
+    const bootedS = boots[node]?.bootedAtS ?? 0
     if (lastTryS < bootedS && nowS - bootedS < REPLICATION_BOOT_GRACE_S)
       return `${node} has booted, and the job has not run since.`
   }
@@ -75,11 +75,11 @@ function rebootSuppressionReason(
  */
 const REPLICATION_BOOT_GRACE_S = 2_400
 
-const STALE_INTERVALS = 3
+const STALE_AFTER_INTERVALS = 3
 
 const REPLICATION_GRACE_S = 900
 
-const replicationStale: CheckAlert = {
+const replicationStaleAlert: CheckAlert = {
   severity: 'warning',
   about: 'job',
   means: 'The last successful replication was more than three scheduled intervals ago.',
@@ -87,27 +87,27 @@ const replicationStale: CheckAlert = {
   forMs: 5 * MINUTE,
   keepFiringMs: 0,
   expectedInPowerFailure: true,
-  summary: (what) => `Replication job ${what} is overdue`,
+  summary: (subjectName) => `Replication job ${subjectName} is overdue`,
   failing: (context) =>
     activeReplicationJobs(context.model)
       // If a job has never succeeded, compare the current time with its scheduled time instead.
       .filter(({ lastSyncS, nextSyncS, schedule }) => {
         const nowS = context.model.at.wallMs / 1000
         if (lastSyncS === 0) return nextSyncS > 0 && nowS > nextSyncS + REPLICATION_GRACE_S
-        return nowS > lastSyncS + STALE_INTERVALS * scheduleIntervalS(schedule) + REPLICATION_GRACE_S
+        return nowS > lastSyncS + STALE_AFTER_INTERVALS * scheduleIntervalS(schedule) + REPLICATION_GRACE_S
       })
       .map((job) => ({
         subject: job.id,
         sentence: `Replication job ${job.id} for ${replicatedGuestName(job, context)} to ${job.target} is overdue: ${job.lastSyncS === 0 ? 'it has never succeeded' : 'the last sync was more than three intervals ago'}.`,
         suppressedBy:
-          whyNotReplicated(job, context.model, context.clues.nodesExpectedDown) ??
+          explainIdleReplication(job, context.model, context.evidence.nodesExpectedDown) ??
           rebootSuppressionReason(job, context) ??
           (context.model.guests.find(({ vmid }) => vmid === job.guest)?.task === undefined
             ? undefined
             : 'A task is running on the guest.'),
       })),
   isKnown: isReplicationJobKnown,
-  resolution: replicationResolutionMessage('is up to date again'),
+  describeResolution: replicationResolutionMessage('is up to date again'),
 }
 
 export const replication: Check = {
@@ -115,6 +115,6 @@ export const replication: Check = {
   title: 'Replication',
   area: 'backups',
   sections: ['replication'],
-  alerts: { PveReplicationFailed: replicationFailed, PveReplicationStale: replicationStale },
+  alerts: { PveReplicationFailed: replicationFailedAlert, PveReplicationStale: replicationStaleAlert },
   applies: ({ model }) => model.replication.length > 0,
 }

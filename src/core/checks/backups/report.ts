@@ -1,46 +1,51 @@
 import type { GuestModel } from '../../cluster/model-types.ts'
 import type { ClusterContext } from '../frame/check.ts'
-import { describeFailedBackup, unresolvedFailuresOf } from './backup-results.ts'
+import { describeFailedBackup, listUnresolvedFailures } from './backup-results.ts'
 import { describeMissedBackup } from './backup-schedules.ts'
-import { type Duty, dutiesOf, mayBeRunOf } from './duties.ts'
-import { ledgerOf } from './runs.ts'
+import { type ExpectedBackup, listExpectedBackups, mayBelongToJob } from './expected-backups.ts'
+import { getBackupIndex } from './runs.ts'
 
 /** The states of a backup, worst first. */
-const STATES = ['failed', 'overdue', 'skipped', 'unknown', 'running', 'ok', 'waiting'] as const
+const STATES_BY_SEVERITY = ['failed', 'overdue', 'skipped', 'unknown', 'running', 'ok', 'waiting'] as const
 
-const worstOf = (duties: readonly Duty[]) => STATES.find((state) => duties.some((duty) => duty.state === state))
+const findWorstState = (duties: readonly ExpectedBackup[]) =>
+  STATES_BY_SEVERITY.find((state) => duties.some((backup) => backup.state === state))
 
 /** Returns the backup state of each guest and each job in a cluster, as determined by the checks. */
-export function backupReportOf(context: ClusterContext) {
+export function buildBackupReport(context: ClusterContext) {
   const { model } = context
-  const ledger = ledgerOf(context)
-  const byGuest = Map.groupBy(dutiesOf(context), ({ guest }) => guest)
-  const byJob = Map.groupBy(dutiesOf(context), ({ job }) => job)
+  const backupIndex = getBackupIndex(context)
+  const byGuest = Map.groupBy(listExpectedBackups(context), ({ guest }) => guest)
+  const byJob = Map.groupBy(listExpectedBackups(context), ({ job }) => job)
   return {
     guests: model.guests
       .filter(({ template }) => !template)
       .map((guest) => {
         const duties = byGuest.get(guest) ?? []
-        const failures = unresolvedFailuresOf(guest, context)
+        const failures = listUnresolvedFailures(guest, context)
         const sentences = [
           ...failures.map((failure) => describeFailedBackup(guest, failure, context)),
-          ...duties.flatMap((duty) => explain(duty, failures.length > 0, context) ?? []),
+          ...duties.flatMap((backup) => describeBackupState(backup, failures.length > 0, context) ?? []),
         ]
-        const state = failures.length > 0 ? 'failed' : (worstOf(duties) ?? stateWithoutJob(guest))
-        return { guest, duties, state, sentences, backups: ledger.byGuest.get(guest.vmid) ?? [] } as const
+        const state = failures.length > 0 ? 'failed' : (findWorstState(duties) ?? stateWithoutJob(guest))
+        return { guest, duties, state, sentences, backups: backupIndex.byGuest.get(guest.vmid) ?? [] } as const
       }),
     jobs: (model.backups?.value.jobs ?? []).map((job) => {
       const duties = byJob.get(job) ?? []
-      const lastRunS = ledger.runs.find((run) => mayBeRunOf(job, run))?.startS
-      return { job, guests: duties.length, state: worstOf(duties) ?? 'exempt', lastRunS } as const
+      const lastRunS = backupIndex.runs.find((run) => mayBelongToJob(job, run))?.startS
+      return { job, guests: duties.length, state: findWorstState(duties) ?? 'exempt', lastRunS } as const
     }),
   }
 }
 
-function explain(duty: Duty, hasOwnFailure: boolean, context: ClusterContext): string | undefined {
-  const { miss, state, job, blindness } = duty
-  if (miss !== undefined) return describeMissedBackup({ ...duty, miss }, context)
-  return state === 'failed' && !hasOwnFailure ? `Job ${job.id} failed before it reached this guest.` : blindness
+function describeBackupState(
+  backup: ExpectedBackup,
+  hasOwnFailure: boolean,
+  context: ClusterContext,
+): string | undefined {
+  const { miss, state, job, unknownReason } = backup
+  if (miss !== undefined) return describeMissedBackup({ ...backup, miss }, context)
+  return state === 'failed' && !hasOwnFailure ? `Job ${job.id} failed before it reached this guest.` : unknownReason
 }
 
 function stateWithoutJob({ backupJob, backedUp }: GuestModel) {

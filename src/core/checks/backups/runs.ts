@@ -1,13 +1,13 @@
-import { backupsOfRun, finishedBackupRuns } from '../../cluster/backup-results.ts'
+import { finishedBackupRuns, listGuestBackupResults } from '../../cluster/backup-results.ts'
 import type { ClusterModel, GuestBackup } from '../../cluster/model-types.ts'
-import { isRelevantLogLine, readLogLines, readTaskLog, readTasks } from '../../cluster/task-log.ts'
+import { isRelevantLogLine, parseTaskList, parseTaskLog, parseTaskLogLines } from '../../cluster/task-log.ts'
 import type { BackupRun, Task, TaskLog } from '../../cluster/types.ts'
-import { maybeNumber, row } from '../../loose.ts'
-import { memoized } from '../../state/derived.ts'
+import { asRow, maybeNumber } from '../../lenient-parse.ts'
+import { memoizeByIdentity } from '../../state/memoize.ts'
 import { type ClusterContext, MINUTE } from '../frame/check.ts'
 import { get, type Reading, type ReadSteps, tryGet } from '../frame/reading.ts'
-import { timeText } from './calendar.ts'
-import { longestGapOf } from './jobs.ts'
+import { formatTimestamp } from './calendar.ts'
+import { getLongestJobGapS } from './jobs.ts'
 
 export type BackupHistory = {
   /** The node's finished backup tasks, newest first. */
@@ -23,19 +23,19 @@ const TASKS_PATH = '/nodes/{node}/tasks'
  * A limit high enough to list every task. Proxmox keeps only two index files of 50 kB (pve-common,
  * PVE/RESTEnvironment.pm).
  */
-const ALL_TASKS = 5_000
+const FULL_TASK_LIST_LIMIT = 5_000
 /** A task archive with fewer entries than this has not lost any to rotation. */
 const MIN_TASKS_AFTER_ROTATION = 400
 /** At least this many runs are kept, regardless of the schedules, so that the last successful backup can be found. */
 const MIN_RUNS = 20
 const MAX_RUNS = 300
-const PAGE_LINES = 5_000
-const MAX_PAGES_OF_LOG = 20
+const LOG_LINES_PER_PAGE = 5_000
+const MAX_LOG_PAGES = 20
 /**
  * The number of task logs to fetch per reading. The first reading fetches the backlog. Later readings need logs only
  * for runs that the cluster's task list missed.
  */
-const MAX_LOGS = { first: 30, later: 7 }
+const MAX_LOGS_PER_READING = { first: 30, later: 7 }
 const QUARTER_HOUR_S = 900
 
 /**
@@ -45,31 +45,31 @@ const QUARTER_HOUR_S = 900
 export const backupHistory: Reading<BackupHistory> = {
   name: 'backup-history',
   what: 'the backup history',
-  per: 'node',
+  scope: 'node',
   everyMs: 10 * MINUTE,
   needs: [{ path: '/nodes', anyOf: ['Sys.Audit'], below: true }],
   *read({ node, previous, now, clusters: [model] }) {
-    const params = previous === undefined ? { limit: ALL_TASKS } : { typefilter: 'vzdump', limit: MIN_RUNS }
-    const listed = readTasks(yield* get(TASKS_PATH, { node, ...params }))
-    if (listed === undefined) return undefined
-    const isRotated = previous === undefined && listed.length >= MIN_TASKS_AFTER_ROTATION
-    const all = mergeRuns(previous?.runs ?? [], model?.tasks ?? [], listed).filter((run) => run.node === node)
+    const params = previous === undefined ? { limit: FULL_TASK_LIST_LIMIT } : { typefilter: 'vzdump', limit: MIN_RUNS }
+    const tasks = parseTaskList(yield* get(TASKS_PATH, { node, ...params }))
+    if (tasks === undefined) return undefined
+    const isRotated = previous === undefined && tasks.length >= MIN_TASKS_AFTER_ROTATION
+    const allRuns = mergeRuns(previous?.runs ?? [], model?.tasks ?? [], tasks).filter((run) => run.node === node)
     const nowS = now.wallMs / 1000
-    const gapsS = model?.backups?.value.jobs.map((job) => (job.enabled && longestGapOf(job, nowS)) || 0)
-    const neededS = gapsS === undefined ? 0 : nowS - 2 * Math.max(0, ...gapsS)
-    const kept = all.filter((run, index) => index < MIN_RUNS || (index < MAX_RUNS && run.startS >= neededS))
+    const gapsS = model?.backups?.value.jobs.map((job) => (job.enabled && getLongestJobGapS(job, nowS)) || 0)
+    const cutoffS = gapsS === undefined ? 0 : nowS - 2 * Math.max(0, ...gapsS)
+    const retainedRuns = allRuns.filter((run, index) => index < MIN_RUNS || (index < MAX_RUNS && run.startS >= cutoffS))
     const fromS = Math.max(
       previous?.fromS ?? 0,
-      isRotated ? (listed.at(-1)?.startS ?? 0) : 0,
-      all[kept.length]?.startS ?? 0,
+      isRotated ? (tasks.at(-1)?.startS ?? 0) : 0,
+      allRuns[retainedRuns.length]?.startS ?? 0,
     )
     const runs: Task[] = []
-    let logsLeft = previous === undefined ? MAX_LOGS.first : MAX_LOGS.later
-    for (const run of kept) {
-      const isWanted = !hasLog(run) && logsLeft-- > 0
-      runs.push(hasLog(run) ? run : { ...run, log: (isWanted && (yield* readLog(run))) || 'unread' })
+    let logsLeft = previous === undefined ? MAX_LOGS_PER_READING.first : MAX_LOGS_PER_READING.later
+    for (const run of retainedRuns) {
+      const shouldFetchLog = !hasLog(run) && logsLeft-- > 0
+      runs.push(hasLog(run) ? run : { ...run, log: (shouldFetchLog && (yield* readLog(run))) || 'unread' })
     }
-    return { runs, fromS, offsetS: (yield* readOffsetS(node)) ?? previous?.offsetS }
+    return { runs, fromS, offsetS: (yield* readUtcOffsetS(node)) ?? previous?.offsetS }
   },
 }
 
@@ -80,8 +80,8 @@ function mergeRuns(...lists: (readonly Task[])[]): Task[] {
   const byId = new Map<string, Task>()
   for (const task of lists.flat()) {
     if (task.type !== 'vzdump' || task.endS === undefined) continue
-    const known = byId.get(task.upid)
-    const isBetter = known === undefined || (!hasLog(known) && typeof task.log === 'object')
+    const existing = byId.get(task.upid)
+    const isBetter = existing === undefined || (!hasLog(existing) && typeof task.log === 'object')
     if (isBetter) byId.set(task.upid, task)
   }
   return [...byId.values()].sort((a, b) => b.startS - a.startS)
@@ -89,35 +89,35 @@ function mergeRuns(...lists: (readonly Task[])[]): Task[] {
 
 function* readLog({ node, upid }: Task): ReadSteps<TaskLog | undefined> {
   const lines: string[] = []
-  for (let page = 0; page < MAX_PAGES_OF_LOG; page += 1) {
-    const params = { node, upid, start: page * PAGE_LINES, limit: PAGE_LINES }
+  for (let page = 0; page < MAX_LOG_PAGES; page += 1) {
+    const params = { node, upid, start: page * LOG_LINES_PER_PAGE, limit: LOG_LINES_PER_PAGE }
     const response = yield* tryGet('/nodes/{node}/tasks/{upid}/log', params)
-    const part = response.ok ? readLogLines(response.value) : undefined
-    if (part === undefined) return undefined
-    lines.push(...part.filter(isRelevantLogLine))
-    if (part.length < PAGE_LINES) break
+    const pageLines = response.ok ? parseTaskLogLines(response.value) : undefined
+    if (pageLines === undefined) return undefined
+    lines.push(...pageLines.filter(isRelevantLogLine))
+    if (pageLines.length < LOG_LINES_PER_PAGE) break
   }
-  return readTaskLog(lines, true)
+  return parseTaskLog(lines, true)
 }
 
-function* readOffsetS(node: string): ReadSteps<number | undefined> {
+function* readUtcOffsetS(node: string): ReadSteps<number | undefined> {
   const response = yield* tryGet('/nodes/{node}/time', { node })
-  const { time, localtime } = (response.ok && row(response.value)) || {}
+  const { time, localtime } = (response.ok && asRow(response.value)) || {}
   const [utcS, localS] = [maybeNumber(time), maybeNumber(localtime)]
   if (utcS === undefined || localS === undefined) return undefined
   return Math.round((localS - utcS) / QUARTER_HOUR_S) * QUARTER_HOUR_S
 }
 
 /** Returns a node's backup history even if it is stale, because the cluster's task list covers the time since then. */
-export function historyOf(context: ClusterContext, node: string): BackupHistory | undefined {
+export function getBackupHistory(context: ClusterContext, node: string): BackupHistory | undefined {
   const result = context.read(backupHistory, node)
   if (result.state === 'not-applicable') return undefined
   return result.state === 'known' ? result.value : result.last?.value
 }
 
 /** Formats a time in a node's time zone, which is the zone that its schedules use. */
-export function localTime(context: ClusterContext, node: string, atS: number): string {
-  return timeText(atS, historyOf(context, node)?.offsetS)
+export function formatNodeTime(context: ClusterContext, node: string, atS: number): string {
+  return formatTimestamp(atS, getBackupHistory(context, node)?.offsetS)
 }
 
 /**
@@ -125,12 +125,12 @@ export function localTime(context: ClusterContext, node: string, atS: number): s
  */
 export function isHistoryComplete(context: ClusterContext): boolean {
   const { trusted, sections, nodes } = context.model
-  const isRead = ({ name, online }: ClusterModel['nodes'][number]) => online !== true || historyOf(context, name)
+  const isRead = ({ name, online }: ClusterModel['nodes'][number]) => online !== true || getBackupHistory(context, name)
   return trusted && sections.tasks?.fresh === true && nodes.every(isRead)
 }
 
 /** All known backups of a cluster, newest first. */
-export type BackupLedger = {
+export type BackupIndex = {
   /** The finished tasks, including those whose log has not been read. */
   readonly tasks: readonly Task[]
   readonly runs: readonly BackupRun[]
@@ -140,17 +140,17 @@ export type BackupLedger = {
 /**
  * Caches the most recently built ledger, keyed by its newest task, because the tasks rarely change between evaluations.
  */
-const cacheOf = memoized((_newest: Task): { ledger?: BackupLedger } => ({}))
+const getIndexCache = memoizeByIdentity((_newest: Task): { ledger?: BackupIndex } => ({}))
 
-export const ledgerOf = memoized((context: ClusterContext): BackupLedger => {
+export const getBackupIndex = memoizeByIdentity((context: ClusterContext): BackupIndex => {
   const { nodes, tasks: recent } = context.model
-  const tasks = mergeRuns(...nodes.map(({ name }) => historyOf(context, name)?.runs ?? []), recent)
-  const cache = tasks[0] === undefined ? {} : cacheOf(tasks[0])
+  const tasks = mergeRuns(...nodes.map(({ name }) => getBackupHistory(context, name)?.runs ?? []), recent)
+  const cache = tasks[0] === undefined ? {} : getIndexCache(tasks[0])
   const { ledger } = cache
   if (ledger?.tasks.length === tasks.length && ledger.tasks.every((task, index) => task === tasks[index])) return ledger
   const runs = finishedBackupRuns(tasks)
   const byGuest = new Map<number, GuestBackup[]>()
-  for (const [vmid, backup] of runs.flatMap(backupsOfRun)) {
+  for (const [vmid, backup] of runs.flatMap(listGuestBackupResults)) {
     if (byGuest.get(vmid)?.push(backup) === undefined) byGuest.set(vmid, [backup])
   }
   cache.ledger = { tasks, runs, byGuest }

@@ -1,8 +1,8 @@
 import { expect, it } from 'vitest'
 import { NOW } from '../../cluster/testing/lab.ts'
-import { activeAlertKeys, findingsIn } from '../../cluster/testing/scene.ts'
+import { activeAlertKeys, evaluateClusterFindings } from '../../cluster/testing/run-checks.ts'
 
 it('a response that was too large raises PveApiUnreadable', () => {
   const errors = { tasks: { at: NOW, code: 'too-large', sentence: 'Too large.' } } as const
-  expect(activeAlertKeys(findingsIn({ view: { errors } }))).toContain('PveApiUnreadable home/pve1')
+  expect(activeAlertKeys(evaluateClusterFindings({ view: { errors } }))).toContain('PveApiUnreadable home/pve1')
 })

@@ -1,16 +1,16 @@
-import { list } from '../../phrase.ts'
+import { formatList } from '../../format.ts'
 import { PERSISTENT_FAILURES } from '../frame/blind-spots.ts'
 import { type Check, type CheckAlert, MINUTE } from '../frame/check.ts'
 import { findNodeByName } from '../frame/subjects.ts'
 
-const apiUnreadable: CheckAlert = {
+const apiUnreadableAlert: CheckAlert = {
   severity: 'warning',
   about: 'node',
   means: 'A node rejects the API token or denies access to some data, or another server responds at its address.',
   firstStep: 'Run `proxmox-watchdog proxmox check` to see what is missing.',
   forMs: 2 * MINUTE,
   keepFiringMs: MINUTE,
-  summary: (what) => `Some API requests to ${what} are failing`,
+  summary: (subjectName) => `Some API requests to ${subjectName} are failing`,
   failing({ model }) {
     const endpoints = Object.entries(model.unreached)
       .filter(([, { code }]) => PERSISTENT_FAILURES.has(code))
@@ -20,11 +20,11 @@ const apiUnreadable: CheckAlert = {
         series: [{ endpoint, code }],
       }))
     const nodes = model.nodes.flatMap(({ name, endpoint = '', errors }) => {
-      const refused = Object.entries(errors).filter(([, { code }]) => PERSISTENT_FAILURES.has(code))
-      const first = refused[0]?.[1]
+      const persistentErrors = Object.entries(errors).filter(([, { code }]) => PERSISTENT_FAILURES.has(code))
+      const first = persistentErrors[0]?.[1]
       if (first === undefined) return []
-      const sentence = `Cannot read ${list(refused.map(([section]) => section))} from ${name}: ${first.sentence}`
-      const codes = new Set(refused.map(([, { code }]) => code))
+      const sentence = `Cannot read ${formatList(persistentErrors.map(([section]) => section))} from ${name}: ${first.sentence}`
+      const codes = new Set(persistentErrors.map(([, { code }]) => code))
       return [{ subject: name, sentence, series: [...codes].map((code) => ({ endpoint, code })) }]
     })
     return [...endpoints, ...nodes]
@@ -35,12 +35,12 @@ const apiUnreadable: CheckAlert = {
     // If the node is unreachable, it is unknown whether it would deny access.
     return node.standing === 'fresh' || node.standing === 'no-quorum'
   },
-  resolution: (subject) => `API access to ${subject} is working again.`,
+  describeResolution: (subject) => `API access to ${subject} is working again.`,
 }
 
 export const apiAccess: Check = {
   name: 'api-access',
   title: 'API access',
   area: 'cluster',
-  alerts: { PveApiUnreadable: apiUnreadable },
+  alerts: { PveApiUnreadable: apiUnreadableAlert },
 }

@@ -1,14 +1,14 @@
-import { guestTitle, isManagedByHa, isSilenced } from '../../cluster/guest-duty.ts'
+import { formatGuestName, isManagedByHa, isSilenced } from '../../cluster/guest-state.ts'
 import type { GuestModel } from '../../cluster/model-types.ts'
-import { isCephDegradedBy } from '../../placement/ceph.ts'
-import { type Failover, predictAllFailovers, whyNotRestarted } from '../../placement/failover.ts'
-import { memoized } from '../../state/derived.ts'
+import { isCephDegradedCheck } from '../../placement/ceph.ts'
+import { explainFailedFailover, type Failover, predictAllFailovers } from '../../placement/failover.ts'
+import { memoizeByIdentity } from '../../state/memoize.ts'
 import { type Check, type ClusterContext, MINUTE } from '../frame/check.ts'
 import { guestResolutionMessage, isGuestListFresh } from '../frame/subjects.ts'
-import { FAILOVER_READINGS, failoverFactsOf } from './failover-readings.ts'
+import { buildFailoverFacts, FAILOVER_READINGS } from './failover-readings.ts'
 
-const failoversIn = memoized((context: ClusterContext): readonly Failover[] =>
-  hasHaStatus(context) ? predictAllFailovers(failoverFactsOf(context)) : [],
+const getPredictedFailovers = memoizeByIdentity((context: ClusterContext): readonly Failover[] =>
+  hasHaStatus(context) ? predictAllFailovers(buildFailoverFacts(context)) : [],
 )
 
 function hasHaStatus(context: ClusterContext): boolean {
@@ -17,7 +17,7 @@ function hasHaStatus(context: ClusterContext): boolean {
 
 /** Returns the guests that HA could not restart if their node failed now. */
 function unrecoverableGuests(context: ClusterContext): readonly Failover[] {
-  return failoversIn(context).filter(
+  return getPredictedFailovers(context).filter(
     ({ guest, outcome }) => (outcome === 'fails' || outcome === 'no-node') && !isSilenced(guest),
   )
 }
@@ -26,12 +26,12 @@ function unrecoverableGuests(context: ClusterContext): readonly Failover[] {
  * Returns a reason to suppress the alert while a node is offline or in maintenance. Guests are then not on their usual
  * nodes and HA has fewer targets, and the node's absence is reported separately.
  */
-function nodeAbsenceReason({ model, clues }: ClusterContext): string | undefined {
-  const away = model.nodes.find(
+function nodeAbsenceReason({ model, evidence }: ClusterContext): string | undefined {
+  const absentNode = model.nodes.find(
     ({ name, online, inMaintenance }) =>
-      online !== true || inMaintenance || clues.nodesExpectedDown?.includes(name) === true,
+      online !== true || inMaintenance || evidence.nodesExpectedDown?.includes(name) === true,
   )
-  return away && `${away.name} is offline or in maintenance.`
+  return absentNode && `${absentNode.name} is offline or in maintenance.`
 }
 
 /**
@@ -39,11 +39,11 @@ function nodeAbsenceReason({ model, clues }: ClusterContext): string | undefined
  * which should not be repeated for every guest that uses it.
  */
 function storageOutageReason({ model }: ClusterContext, { needs = [] }: GuestModel): string | undefined {
-  const used = model.storages.filter(({ storage }) => needs.includes(storage))
-  const inactive = used.find(({ active }) => active === false)
+  const usedStorages = model.storages.filter(({ storage }) => needs.includes(storage))
+  const inactive = usedStorages.find(({ active }) => active === false)
   if (inactive !== undefined) return `Storage ${inactive.storage} is not active on ${inactive.node}.`
-  const isOnCeph = used.some(({ type }) => type === 'rbd' || type === 'cephfs')
-  return isOnCeph && model.ceph?.value.checks.some(isCephDegradedBy) === true ? 'Ceph is degraded.' : undefined
+  const isOnCeph = usedStorages.some(({ type }) => type === 'rbd' || type === 'cephfs')
+  return isOnCeph && model.ceph?.value.checks.some(isCephDegradedCheck) === true ? 'Ceph is degraded.' : undefined
 }
 
 export const haRecovery: Check = {
@@ -63,21 +63,21 @@ export const haRecovery: Check = {
       forMs: 30 * MINUTE,
       keepFiringMs: 10 * MINUTE,
       expectedInPowerFailure: true,
-      summary: (what) => `HA would be unable to restart ${what} if its node failed`,
+      summary: (subjectName) => `HA would be unable to restart ${subjectName} if its node failed`,
       failing: (context) =>
         unrecoverableGuests(context).map((failover) => ({
           subject: failover.guest.id,
-          sentence: `If ${failover.guest.node} fails, HA will not be able to restart ${guestTitle(failover.guest)}: ${whyNotRestarted(failover)}.`,
+          sentence: `If ${failover.guest.node} fails, HA will not be able to restart ${formatGuestName(failover.guest)}: ${explainFailedFailover(failover)}.`,
           suppressedBy: nodeAbsenceReason(context) ?? storageOutageReason(context, failover.guest),
         })),
       isKnown: (context, id) =>
         hasHaStatus(context) &&
         !context.model.guests.some((guest) => guest.id === id && guest.running === undefined) &&
-        !failoversIn(context).some(({ guest, outcome }) => guest.id === id && outcome === 'unread'),
-      resolution: guestResolutionMessage((_, guest) =>
+        !getPredictedFailovers(context).some(({ guest, outcome }) => guest.id === id && outcome === 'unread'),
+      describeResolution: guestResolutionMessage((_, guest) =>
         isManagedByHa(guest) && guest.ha?.requestState === 'started'
-          ? `HA should now be able to restart ${guestTitle(guest)} on another node.`
-          : `HA is no longer configured to keep ${guestTitle(guest)} running.`,
+          ? `HA should now be able to restart ${formatGuestName(guest)} on another node.`
+          : `HA is no longer configured to keep ${formatGuestName(guest)} running.`,
       ),
     },
   },

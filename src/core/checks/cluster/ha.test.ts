@@ -1,6 +1,6 @@
 import { expect, it } from 'vitest'
 import { guest, lrm } from '../../cluster/testing/lab.ts'
-import { judge } from '../testing/scene.ts'
+import { evaluateCheck } from '../testing/scenario.ts'
 import { highAvailability } from './ha.ts'
 
 it.each([
@@ -11,6 +11,6 @@ it.each([
   ['started', true, 'The HA resource manager (pve-ha-lrm) on pve1 has stopped reporting.'],
 ])('an HA service in the state %s is reported if HA cannot manage it (dead LRM: %s)', (state, dead, why) => {
   const ha = { services: [{ sid: 'vm:100', node: 'pve1', state }], lrms: [lrm('pve1', 'active', dead)] }
-  const { observations } = judge(highAvailability, { cluster: { guests: [guest(100, 'pve1')], ha } })
+  const { observations } = evaluateCheck(highAvailability, { cluster: { guests: [guest(100, 'pve1')], ha } })
   expect(observations.map(({ sentence }) => sentence)).toEqual(why ? [`HA cannot manage g100 (100). ${why}`] : [])
 })

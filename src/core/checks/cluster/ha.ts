@@ -1,14 +1,14 @@
-import { guestTitle } from '../../cluster/guest-duty.ts'
+import { formatGuestName } from '../../cluster/guest-state.ts'
 import type { HaService } from '../../cluster/types.ts'
-import { durationText } from '../../phrase.ts'
+import { formatDurationText } from '../../format.ts'
 import { elapsedMs } from '../../time.ts'
 import { type Check, type CheckAlert, type ClusterContext, MINUTE } from '../frame/check.ts'
 import {
+  buildMetricSamples,
   findGuestById,
   findNodeByName,
   guestResolutionMessage,
   nodeResolutionMessage,
-  samplesOf,
 } from '../frame/subjects.ts'
 
 /** The service states of the HA manager (PVE::HA::Manager). Any other state is exported as well. */
@@ -18,7 +18,7 @@ const SERVICE_STATES = [
 ]
 
 /** Converts an HA service ID such as `vm:100` to a guest ID, so that the alert is about the guest. */
-function guestIdOfHaService(sid: string): string {
+function haServiceIdToGuestId(sid: string): string {
   const [, kind, vmid] = /^(vm|ct):(\d+)$/.exec(sid) ?? []
   return vmid === undefined ? sid : `${kind === 'ct' ? 'lxc' : 'qemu'}/${vmid}`
 }
@@ -30,17 +30,17 @@ const haError: CheckAlert = {
   firstStep: 'Fix the cause, then set the guest’s HA state to disabled and back to started.',
   forMs: MINUTE,
   keepFiringMs: 0,
-  summary: (what) => `HA has given up on ${what}`,
+  summary: (subjectName) => `HA has given up on ${subjectName}`,
   failing: ({ model }) =>
     (model.ha?.fresh === true ? model.ha.value.services : [])
       .filter(({ state }) => state === 'error')
       .map(({ sid, node }) => ({
-        subject: guestIdOfHaService(sid),
+        subject: haServiceIdToGuestId(sid),
         series: [{ service: sid, node }],
-        sentence: `HA has given up on ${guestTitle(findGuestById(model, guestIdOfHaService(sid)) ?? { id: sid, name: '' })} on ${node} (state error).`,
+        sentence: `HA has given up on ${formatGuestName(findGuestById(model, haServiceIdToGuestId(sid)) ?? { id: sid, name: '' })} on ${node} (state error).`,
       })),
   isKnown: ({ model: { ha, trusted } }) => trusted && ha?.fresh === true,
-  resolution: guestResolutionMessage((name) => `HA no longer reports an error for ${name}.`),
+  describeResolution: guestResolutionMessage((name) => `HA no longer reports an error for ${name}.`),
 }
 
 const haFence: CheckAlert = {
@@ -50,33 +50,33 @@ const haFence: CheckAlert = {
   firstStep: 'Wait for HA to recover the guests, and do not start them manually.',
   forMs: 0,
   keepFiringMs: 0,
-  summary: (what) => `HA is fencing ${what}`,
+  summary: (subjectName) => `HA is fencing ${subjectName}`,
   failing({ model: { ha } }) {
     if (ha?.fresh !== true) return []
     const { nodeStates, services } = ha.value
     const nodes = Object.keys(nodeStates).filter((node) => nodeStates[node] === 'fence')
-    const fenced = services.filter(({ state }) => state === 'fence').map(({ node }) => node)
-    return [...new Set([...nodes, ...fenced])].map((node) => {
+    const fencedServiceNodes = services.filter(({ state }) => state === 'fence').map(({ node }) => node)
+    return [...new Set([...nodes, ...fencedServiceNodes])].map((node) => {
       const waiting = services.filter((service) => service.node === node && service.state === 'fence')
       const count = waiting.length
-      const wait =
+      const waitingText =
         count === 0 ? '' : `; ${count === 1 ? 'one service is' : `${count} services are`} waiting to be recovered`
       return {
         subject: node,
-        sentence: `HA is fencing ${node}${wait}.`,
+        sentence: `HA is fencing ${node}${waitingText}.`,
         series: count === 0 ? undefined : waiting.map(({ sid }) => ({ service: sid })),
       }
     })
   },
   isKnown: ({ model: { ha, trusted } }) => trusted && ha?.fresh === true,
-  resolution: (node) => `HA is no longer fencing ${node}.`,
+  describeResolution: (node) => `HA is no longer fencing ${node}.`,
 }
 
 /** The states that are harmless, or that another alert reports. The API derives `disabled` from `stopped`. */
 const EXPECTED_STATES = new Set([...SERVICE_STATES.filter((state) => state !== 'recovery'), 'disabled'])
 
 /** Explains why HA does not act on a service, or returns undefined if it does. */
-function whyStuck({ state, node }: HaService, { model }: ClusterContext): string | undefined {
+function explainStuckService({ state, node }: HaService, { model }: ClusterContext): string | undefined {
   if (state === 'recovery') return 'No node is available to recover it on.'
   if (!EXPECTED_STATES.has(state)) return `Its HA state is ${state}, which the watchdog does not recognize.`
   const owner = findNodeByName(model, node)
@@ -93,20 +93,20 @@ const haStuck: CheckAlert = {
   forMs: 10 * MINUTE,
   keepFiringMs: MINUTE,
   expectedInPowerFailure: true,
-  summary: (what) => `HA cannot manage ${what}`,
+  summary: (subjectName) => `HA cannot manage ${subjectName}`,
   failing: (context) =>
     (context.model.ha?.fresh === true ? context.model.ha.value.services : []).flatMap((service) => {
-      const why = whyStuck(service, context)
-      if (why === undefined) return []
-      const subject = guestIdOfHaService(service.sid)
-      const name = guestTitle(findGuestById(context.model, subject) ?? { id: subject, name: '' })
+      const reason = explainStuckService(service, context)
+      if (reason === undefined) return []
+      const subject = haServiceIdToGuestId(service.sid)
+      const name = formatGuestName(findGuestById(context.model, subject) ?? { id: subject, name: '' })
       const suppressedBy =
-        context.clues.nodesExpectedDown?.includes(service.node) === true
+        context.evidence.nodesExpectedDown?.includes(service.node) === true
           ? `${service.node} is in maintenance.`
           : undefined
-      return [{ subject, sentence: `HA cannot manage ${name}. ${why}`, suppressedBy }]
+      return [{ subject, sentence: `HA cannot manage ${name}. ${reason}`, suppressedBy }]
     }),
-  resolution: guestResolutionMessage((name) => `The HA state of ${name} has changed.`),
+  describeResolution: guestResolutionMessage((name) => `The HA state of ${name} has changed.`),
 }
 
 /** A node is reset within two minutes of the first watchdog warning, so older warnings are ignored. */
@@ -119,19 +119,19 @@ const fenceCountdown: CheckAlert = {
   firstStep: 'Check the cluster network immediately.',
   forMs: 0,
   keepFiringMs: 0,
-  summary: (what) => `${what} is about to be reset by its watchdog`,
-  failing: ({ model, clues }) =>
-    Object.entries(clues.fences ?? {})
+  summary: (subjectName) => `${subjectName} is about to be reset by its watchdog`,
+  failing: ({ model, evidence }) =>
+    Object.entries(evidence.imminentFences ?? {})
       .filter(([, { at }]) => elapsedMs(at, model.at) <= FENCE_COUNTDOWN_MS)
       .map(([subject, { sentence }]) => ({ subject, sentence })),
   // If the caller provides no data on fence countdowns, another component is responsible for this alert.
-  isKnown: ({ clues }) => clues.fences !== undefined,
-  resolution: nodeResolutionMessage(({ name, online, own }) => {
-    const over = `The fence countdown on ${name} is over`
-    if (online === false) return `${over}, and the node is offline.`
+  isKnown: ({ evidence }) => evidence.imminentFences !== undefined,
+  describeResolution: nodeResolutionMessage(({ name, online, own }) => {
+    const prefix = `The fence countdown on ${name} is over`
+    if (online === false) return `${prefix}, and the node is offline.`
     // The uptime shows whether the node was reset, but only if it is current.
-    if (online !== true || own?.fresh !== true) return `${over}.`
-    return `${over}. The node is online, and has been up for ${durationText(own.value.uptimeS * 1000)}.`
+    if (online !== true || own?.fresh !== true) return `${prefix}.`
+    return `${prefix}. The node is online, and has been up for ${formatDurationText(own.value.uptimeS * 1000)}.`
   }),
 }
 
@@ -153,10 +153,10 @@ export const highAvailability: Check = {
       labels: ['service', 'node', 'state'],
       samples: ({ model: { ha } }) =>
         (ha?.fresh === true ? ha.value.services : []).flatMap(({ sid, node, state }) =>
-          samplesOf(SERVICE_STATES.includes(state) ? SERVICE_STATES : [...SERVICE_STATES, state], (each) => [
-            { service: sid, node, state: each },
-            each === state,
-          ]),
+          buildMetricSamples(
+            SERVICE_STATES.includes(state) ? SERVICE_STATES : [...SERVICE_STATES, state],
+            (candidateState) => [{ service: sid, node, state: candidateState }, candidateState === state],
+          ),
         ),
     },
   },

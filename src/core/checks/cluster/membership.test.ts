@@ -1,7 +1,7 @@
 import { expect, it } from 'vitest'
-import { open } from '../../cluster/testing/scene.ts'
-import { allViewsStale } from '../../cluster/testing/situations.ts'
-import { judge } from '../testing/scene.ts'
+import { allViewsStale } from '../../cluster/testing/fixtures.ts'
+import { buildOpenAlert } from '../../cluster/testing/run-checks.ts'
+import { evaluateCheck } from '../testing/scenario.ts'
 import { membership } from './membership.ts'
 
 const hosts = (...numbers: number[]) => numbers.map((n) => ({ name: `pve${n}`, address: `10.0.0.${n}` }))
@@ -32,25 +32,25 @@ it.each([
   ['a former member that is only an endpoint', { endpoints: endpoints(1, 2, 3, 4) }, ['PveNodeLeft home/pve4']],
   [
     'a former member that is only a host',
-    { hosts: hosts(1, 2, 3, 4), seenAsNodes: ['pve4'] },
+    { hosts: hosts(1, 2, 3, 4), knownNodeHosts: ['pve4'] },
     ['PveNodeLeft home/pve4'],
   ],
-])('the members of the cluster are compared with the configuration: %s', (_, clues, expected) => {
-  expect(judge(membership, { clues }).failing).toEqual(expected)
-  expect(judge(membership, { clues, cluster: { specs: allViewsStale } }).failing).toEqual([])
+])('the members of the cluster are compared with the configuration: %s', (_, evidence, expected) => {
+  expect(evaluateCheck(membership, { evidence }).failing).toEqual(expected)
+  expect(evaluateCheck(membership, { evidence, cluster: { specs: allViewsStale } }).failing).toEqual([])
 })
 
 it('the alert about a former member survives a restart, and ends when its host is removed', () => {
-  const firing = [open('PveNodeLeft', 'home/pve4')]
-  expect(judge(membership, { open: firing, clues: { hosts: hosts(1, 2, 3, 4) } }).failing).toHaveLength(1)
-  expect(judge(membership, { open: firing, clues: { hosts: hosts(1, 2, 3) } }).resolved).toHaveLength(1)
+  const firing = [buildOpenAlert('PveNodeLeft', 'home/pve4')]
+  expect(evaluateCheck(membership, { open: firing, evidence: { hosts: hosts(1, 2, 3, 4) } }).failing).toHaveLength(1)
+  expect(evaluateCheck(membership, { open: firing, evidence: { hosts: hosts(1, 2, 3) } }).resolved).toHaveLength(1)
 })
 
 it('the alert about a new member stays while an endpoint is unidentified, and ends when the node is added', () => {
   const resolved = (numbers: number[]) =>
-    judge(membership, {
-      open: [open('PveNodeJoined', 'home/pve3')],
-      clues: { hosts: hosts(...numbers), endpoints: [...endpoints(1), unidentified] },
+    evaluateCheck(membership, {
+      open: [buildOpenAlert('PveNodeJoined', 'home/pve3')],
+      evidence: { hosts: hosts(...numbers), endpoints: [...endpoints(1), unidentified] },
     }).resolved
   expect([resolved([1, 2]), resolved([1, 2, 3])]).toEqual([[], ['PveNodeJoined home/pve3']])
 })

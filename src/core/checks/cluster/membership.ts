@@ -1,22 +1,22 @@
-import { type ClusterHost, hostsByNode } from '../../cluster/matching.ts'
-import { NO_NODE } from '../../state/policy.ts'
+import { type ClusterHost, matchNodesToHosts } from '../../cluster/host-matching.ts'
+import { NOT_A_NODE } from '../../state/policy.ts'
 import { type Check, type CheckAlert, type ClusterContext, MINUTE } from '../frame/check.ts'
 import { hasTrustedView } from '../frame/subjects.ts'
 
 /**
  * Compares the cluster's members with the configuration. All results are empty if the list of members is not current.
  */
-function compareWithConfiguration({ model, clues }: ClusterContext) {
+function compareWithConfiguration({ model, evidence }: ClusterContext) {
   const members = model.trusted ? model.nodes.filter(({ nodeId }) => nodeId !== undefined) : []
-  const { hosts = [], endpoints = [] } = model.trusted ? clues : {}
-  const hostOf = hostsByNode(members, hosts)
-  const matched = new Set(hostOf.values())
+  const { hosts = [], endpoints = [] } = model.trusted ? evidence : {}
+  const hostByNode = matchNodesToHosts(members, hosts)
+  const matched = new Set(hostByNode.values())
   return {
     members,
     endpoints: endpoints.filter(({ endpoint }) => endpoint !== ''),
-    withoutHost: members.filter(({ name }) => !hostOf.has(name)).map(({ name }) => name),
+    withoutHost: members.filter(({ name }) => !hostByNode.has(name)).map(({ name }) => name),
     withoutEndpoint: endpoints.flatMap(({ endpoint, node }) => (endpoint === '' && node !== undefined ? [node] : [])),
-    spareHosts: hosts.filter(({ name, node }) => !matched.has(name) && node !== NO_NODE),
+    spareHosts: hosts.filter(({ name, node }) => !matched.has(name) && node !== NOT_A_NODE),
   }
 }
 
@@ -28,7 +28,7 @@ const nodeJoined: CheckAlert = {
   firstStep: 'Run proxmox-watchdog setup proxmox to add it.',
   forMs: 15 * MINUTE,
   keepFiringMs: 0,
-  summary: (what) => `${what} is missing from the configuration`,
+  summary: (subjectName) => `${subjectName} is missing from the configuration`,
   failing(context) {
     const { members, endpoints, withoutHost, withoutEndpoint } = compareWithConfiguration(context)
     // A node with an endpoint but no host was left out on purpose. If the configuration has no hosts for the nodes and
@@ -46,18 +46,21 @@ const nodeJoined: CheckAlert = {
   // An endpoint that has not responded yet could belong to this node.
   isKnown(context, node) {
     const { endpoints, withoutHost } = compareWithConfiguration(context)
-    return context.model.trusted && (!withoutHost.includes(node) || endpoints.every((each) => each.node !== undefined))
+    return (
+      context.model.trusted &&
+      (!withoutHost.includes(node) || endpoints.every((endpoint) => endpoint.node !== undefined))
+    )
   },
-  resolution: (node, context) =>
+  describeResolution: (node, context) =>
     compareWithConfiguration(context).members.some(({ name }) => name === node)
       ? `${node} is no longer missing from the configuration.`
       : `${node} was removed from the cluster.`,
 }
 
 /** Reports whether the URL of an endpoint points at a host. */
-function isEndpointOf(url: string, { address, resolved = [] }: ClusterHost): boolean {
+function endpointMatchesHost(url: string, { address, resolved = [] }: ClusterHost): boolean {
   const host = /^\w+:\/\/\[?([^\]/]+?)\]?(?::\d+)?$/.exec(url)?.[1]?.toLowerCase()
-  return [address, ...resolved].some((each) => each.toLowerCase() === host)
+  return [address, ...resolved].some((hostAddress) => hostAddress.toLowerCase() === host)
 }
 
 const nodeLeft: CheckAlert = {
@@ -74,14 +77,19 @@ const nodeLeft: CheckAlert = {
     const spareEndpoints = endpoints.filter(({ node }) => !isMember(node))
     // A host assigned to this cluster is not necessarily a node. It counts as a former node if it was once seen as a
     // member, or if it has an endpoint that cannot belong to any current member.
-    const seen = [...(context.clues.seenAsNodes ?? []), ...context.open('PveNodeLeft').map(({ subject }) => subject)]
+    const seen = [
+      ...(context.evidence.knownNodeHosts ?? []),
+      ...context.open('PveNodeLeft').map(({ subject }) => subject),
+    ]
     const hosts = spareHosts.filter(
       (host) =>
         seen.includes(host.name) ||
-        (withoutHost.length === 0 && spareEndpoints.some(({ endpoint }) => isEndpointOf(endpoint, host))),
+        (withoutHost.length === 0 && spareEndpoints.some(({ endpoint }) => endpointMatchesHost(endpoint, host))),
     )
-    const others = spareEndpoints.filter(({ endpoint }) => !hosts.some((host) => isEndpointOf(endpoint, host)))
-    return [...new Set([...hosts.map(({ name }) => name), ...others.flatMap(({ node }) => node ?? [])])].map(
+    const orphanedEndpoints = spareEndpoints.filter(
+      ({ endpoint }) => !hosts.some((host) => endpointMatchesHost(endpoint, host)),
+    )
+    return [...new Set([...hosts.map(({ name }) => name), ...orphanedEndpoints.flatMap(({ node }) => node ?? [])])].map(
       (name) => ({
         subject: name,
         sentence: `${name} is no longer a member of cluster ${context.source}, but is still in the configuration.`,
@@ -89,7 +97,7 @@ const nodeLeft: CheckAlert = {
     )
   },
   isKnown: hasTrustedView,
-  resolution: (name) => `The configuration of ${name} matches the cluster again.`,
+  describeResolution: (name) => `The configuration of ${name} matches the cluster again.`,
 }
 
 export const membership: Check = {

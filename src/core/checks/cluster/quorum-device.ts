@@ -1,5 +1,5 @@
 import { type Check, type CheckAlert, MINUTE } from '../frame/check.ts'
-import { plannedQdeviceOutageReason } from '../nodes/absences.ts'
+import { plannedQdeviceOutageReason } from '../nodes/planned-downtime.ts'
 
 const CLUSTER_SUBJECT = ''
 
@@ -10,7 +10,7 @@ const qdeviceDown: CheckAlert = {
   firstStep: 'Check that the QDevice host is reachable and that corosync-qnetd is running.',
   forMs: MINUTE,
   keepFiringMs: MINUTE,
-  summary: (what) => `The QDevice for ${what} is not voting`,
+  summary: (subjectName) => `The QDevice for ${subjectName} is not voting`,
   failing(context) {
     const { qdevice, trusted, margin } = context.model
     if (!trusted || qdevice?.fresh !== true || qdevice.value.state !== 'failed') return []
@@ -22,19 +22,19 @@ const qdeviceDown: CheckAlert = {
     return [
       {
         subject: CLUSTER_SUBJECT,
-        sentence: `${qdevice.node} has no connection to the QDevice${host === undefined ? '' : ` at ${host}`}: ${withoutPollTime(words)}. ${effect}`,
+        sentence: `${qdevice.node} has no connection to the QDevice${host === undefined ? '' : ` at ${host}`}: ${stripPollTime(words)}. ${effect}`,
         suppressedBy: plannedQdeviceOutageReason(context),
       },
     ]
   },
   isKnown: ({ model: { qdevice, trusted } }) => trusted && qdevice?.fresh === true && qdevice.value.state !== 'unknown',
-  resolution: (_subject, { model }) =>
+  describeResolution: (_subject, { model }) =>
     model.qdevice?.value.state === 'none' ? 'The QDevice is no longer configured.' : 'The QDevice is connected again.',
 }
 
 /** Strips the time of the last poll from the QDevice status, because it changes constantly. */
-function withoutPollTime(words: string): string {
-  return words.split(',')[0] ?? words
+function stripPollTime(statusText: string): string {
+  return statusText.split(',')[0] ?? statusText
 }
 
 export const qdevice: Check = {
@@ -48,7 +48,7 @@ export const qdevice: Check = {
       ? [
           {
             what: 'the QDevice',
-            why: `${qdevice.node} reports an unrecognized QDevice state: ${withoutPollTime(qdevice.value.words)}.`,
+            why: `${qdevice.node} reports an unrecognized QDevice state: ${stripPollTime(qdevice.value.words)}.`,
           },
         ]
       : [],

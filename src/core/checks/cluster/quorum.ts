@@ -1,10 +1,10 @@
-import { clusterWideMargin } from '../../cluster/margin.ts'
 import type { ClusterModel, NodeModel } from '../../cluster/model-types.ts'
-import { list } from '../../phrase.ts'
+import { clusterWideMargin } from '../../cluster/quorum-margin.ts'
+import { formatList } from '../../format.ts'
 import type { QuorumMargin } from '../../state/features/update-observation.ts'
 import { type Check, type CheckAlert, type ClusterContext, MINUTE, SECOND } from '../frame/check.ts'
-import { hasTrustedView, nodeResolutionMessage, samplesOf } from '../frame/subjects.ts'
-import { hasJustBooted, plannedAbsenceReason, plannedQdeviceOutageReason } from '../nodes/absences.ts'
+import { buildMetricSamples, hasTrustedView, nodeResolutionMessage } from '../frame/subjects.ts'
+import { hasJustBooted, plannedAbsenceReason, plannedQdeviceOutageReason } from '../nodes/planned-downtime.ts'
 
 const CLUSTER_SUBJECT = ''
 
@@ -17,34 +17,34 @@ const quorumLost: CheckAlert = {
   forMs: 15 * SECOND,
   keepFiringMs: MINUTE,
   expectedInPowerFailure: true,
-  summary: (what) => `${what} has lost quorum`,
+  summary: (subjectName) => `${subjectName} has lost quorum`,
   failing({ model }) {
-    const without = Object.values(model.agreement.views).filter(({ standing }) => standing === 'no-quorum')
-    if (without.length === 0) return []
+    const inquorateViews = Object.values(model.viewComparison.views).filter(({ standing }) => standing === 'no-quorum')
+    if (inquorateViews.length === 0) return []
     if (!model.trusted) {
-      const who = list(without.map(({ node }) => node))
+      const nodeList = formatList(inquorateViews.map(({ node }) => node))
       return [
         {
           subject: CLUSTER_SUBJECT,
-          sentence: `Cluster ${model.cluster} has no quorum, according to ${who}. Nothing can be changed or started, and nodes with active HA will reset themselves.`,
-          suppressedBy: without.every(({ node }) => hasJustBooted(model, node))
+          sentence: `Cluster ${model.cluster} has no quorum, according to ${nodeList}. Nothing can be changed or started, and nodes with active HA will reset themselves.`,
+          suppressedBy: inquorateViews.every(({ node }) => hasJustBooted(model, node))
             ? 'The nodes have just booted.'
             : undefined,
         },
       ]
     }
-    return without.map(({ node, sees }) => ({
+    return inquorateViews.map(({ node, sees }) => ({
       subject: node,
-      sentence: `${node} has lost quorum: ${describePeersSeen(node, sees)}. ${describeFenceRisk(model, node)}`,
+      sentence: `${node} has lost quorum: ${describeVisiblePeers(node, sees)}. ${describeFenceRisk(model, node)}`,
       suppressedBy: hasJustBooted(model, node) ? `${node} has just booted.` : undefined,
     }))
   },
   isKnown: ({ model }, subject) =>
     subject === CLUSTER_SUBJECT
       ? model.trusted
-      : model.agreement.views[subject]?.standing === 'fresh' ||
+      : model.viewComparison.views[subject]?.standing === 'fresh' ||
         (model.trusted && isOfflineAndUnreachable(model, subject)),
-  resolution: (subject, context) =>
+  describeResolution: (subject, context) =>
     subject === CLUSTER_SUBJECT
       ? 'The cluster has quorum again.'
       : nodeResolutionMessage(({ name, standing }) =>
@@ -52,21 +52,21 @@ const quorumLost: CheckAlert = {
         )(subject, context),
 }
 
-function describePeersSeen(node: string, sees: readonly string[]): string {
-  const others = sees.filter((each) => each !== node)
-  return others.length === 0 ? 'it cannot see any other nodes' : `it sees only ${list(others)}`
+function describeVisiblePeers(node: string, visibleNodes: readonly string[]): string {
+  const others = visibleNodes.filter((peer) => peer !== node)
+  return others.length === 0 ? 'it cannot see any other nodes' : `it sees only ${formatList(others)}`
 }
 
 function describeFenceRisk({ nodes }: ClusterModel, node: string): string {
-  const active = nodes.find(({ name }) => name === node)?.lrm?.watchdog === 'active'
-  return active
+  const isWatchdogActive = nodes.find(({ name }) => name === node)?.lrm?.watchdog === 'active'
+  return isWatchdogActive
     ? 'HA is active on this node, so its watchdog will reset it unless it regains quorum within a minute.'
     : 'If HA is active on this node, its watchdog will reset it.'
 }
 
 /** Reports whether a node is offline and not responding. A separate alert covers that case. */
-function isOfflineAndUnreachable({ nodes, agreement }: ClusterModel, node: string): boolean {
-  const standing = agreement.views[node]?.standing
+function isOfflineAndUnreachable({ nodes, viewComparison }: ClusterModel, node: string): boolean {
+  const standing = viewComparison.views[node]?.standing
   return nodes.find(({ name }) => name === node)?.online !== true && standing !== 'no-quorum'
 }
 
@@ -78,7 +78,7 @@ const zeroMargin: CheckAlert = {
   forMs: 2 * MINUTE,
   keepFiringMs: MINUTE,
   expectedInPowerFailure: true,
-  summary: (what) => `${what} will lose quorum if one more vote is lost`,
+  summary: (subjectName) => `${subjectName} will lose quorum if one more vote is lost`,
   failing(context) {
     const { nodes } = context.model
     const margin = clusterWideMargin(context.model)
@@ -91,7 +91,7 @@ const zeroMargin: CheckAlert = {
       isCompleteTwoNodeCluster(margin, nodes)
     )
       return []
-    const away = nodes.filter(({ online }) => online === false)
+    const offlineNodes = nodes.filter(({ online }) => online === false)
     const votes = `it has ${margin.presentVotes} of ${margin.expectedVotes} votes and needs ${margin.neededVotes}`
     return [
       {
@@ -99,12 +99,14 @@ const zeroMargin: CheckAlert = {
         sentence: `Cluster ${context.model.cluster} will lose quorum if one more node fails: ${votes}.`,
         // Do not alert during planned reboots, because the operator already knows that votes are missing.
         suppressedBy:
-          away.length === 0 ? plannedQdeviceOutageReason(context) : reasonIfAllAbsencesPlanned(away, context),
+          offlineNodes.length === 0
+            ? plannedQdeviceOutageReason(context)
+            : reasonIfAllAbsencesPlanned(offlineNodes, context),
       },
     ]
   },
   isKnown: hasTrustedView,
-  resolution: (_subject, { model }) =>
+  describeResolution: (_subject, { model }) =>
     (clusterWideMargin(model)?.survivesFailures ?? 0) > 0
       ? 'The cluster can survive a node failure again.'
       : 'All votes are present, but the cluster is too small to survive a node failure.',
@@ -114,8 +116,8 @@ function isCompleteTwoNodeCluster({ qdevice, missingVotes }: QuorumMargin, nodes
   return qdevice === 'none' && missingVotes === 0 && nodes.length === 2
 }
 
-function reasonIfAllAbsencesPlanned(away: readonly NodeModel[], context: ClusterContext): string | undefined {
-  const reasons = away.map((node) => plannedAbsenceReason(node, context))
+function reasonIfAllAbsencesPlanned(offlineNodes: readonly NodeModel[], context: ClusterContext): string | undefined {
+  const reasons = offlineNodes.map((node) => plannedAbsenceReason(node, context))
   return reasons.every((reason) => reason !== undefined) ? reasons.join(' ') : undefined
 }
 
@@ -127,23 +129,23 @@ const votesMissing: CheckAlert = {
   forMs: 15 * MINUTE,
   keepFiringMs: MINUTE,
   expectedInPowerFailure: true,
-  summary: (what) => `Votes are missing in ${what}`,
+  summary: (subjectName) => `Votes are missing in ${subjectName}`,
   failing({ model }) {
     const { cluster, nodes } = model
     const margin = clusterWideMargin(model)
     if (margin === undefined || margin.missingVotes <= 0) return []
-    const away = nodes.filter(({ online }) => online === false).map(({ name }) => name)
-    const whose = [...away, ...(margin.qdevice === 'failed' ? ['the QDevice'] : [])]
-    const of = whose.length === 0 ? '' : ` (${list(whose)})`
+    const offlineNodes = nodes.filter(({ online }) => online === false).map(({ name }) => name)
+    const missingVoters = [...offlineNodes, ...(margin.qdevice === 'failed' ? ['the QDevice'] : [])]
+    const votersText = missingVoters.length === 0 ? '' : ` (${formatList(missingVoters)})`
     return [
       {
         subject: CLUSTER_SUBJECT,
-        sentence: `Cluster ${cluster} is missing ${margin.missingVotes} of ${margin.expectedVotes} votes${of}.`,
+        sentence: `Cluster ${cluster} is missing ${margin.missingVotes} of ${margin.expectedVotes} votes${votersText}.`,
       },
     ]
   },
   isKnown: hasTrustedView,
-  resolution: () => 'All votes are present.',
+  describeResolution: () => 'All votes are present.',
 }
 
 export const quorum: Check = {
@@ -157,34 +159,38 @@ export const quorum: Check = {
       help: 'Whether the cluster has quorum; 0 if no responding node has quorum.',
       labels: [],
       samples: ({ model }) => {
-        const isLost = Object.values(model.agreement.views).some(({ standing }) => standing === 'no-quorum')
-        return samplesOf([clusterWideMargin(model)], (margin) => [{}, margin?.quorate ?? (isLost ? false : undefined)])
+        const isLost = Object.values(model.viewComparison.views).some(({ standing }) => standing === 'no-quorum')
+        return buildMetricSamples([clusterWideMargin(model)], (margin) => [
+          {},
+          margin?.quorate ?? (isLost ? false : undefined),
+        ])
       },
     },
     proxmox_watchdog_cluster_quorum_margin: {
       help: 'Number of additional nodes that can fail in the worst case without the cluster losing quorum.',
       labels: [],
-      samples: ({ model }) => samplesOf([clusterWideMargin(model)], (margin) => [{}, margin?.survivesFailures]),
+      samples: ({ model }) =>
+        buildMetricSamples([clusterWideMargin(model)], (margin) => [{}, margin?.survivesFailures]),
     },
     proxmox_watchdog_cluster_votes_present: {
       help: 'Number of votes present in the cluster.',
       labels: [],
-      samples: ({ model }) => samplesOf([clusterWideMargin(model)], (margin) => [{}, margin?.presentVotes]),
+      samples: ({ model }) => buildMetricSamples([clusterWideMargin(model)], (margin) => [{}, margin?.presentVotes]),
     },
     proxmox_watchdog_cluster_votes_needed: {
       help: 'Number of votes needed for quorum.',
       labels: [],
-      samples: ({ model }) => samplesOf([clusterWideMargin(model)], (margin) => [{}, margin?.neededVotes]),
+      samples: ({ model }) => buildMetricSamples([clusterWideMargin(model)], (margin) => [{}, margin?.neededVotes]),
     },
     proxmox_watchdog_cluster_votes_expected: {
       help: 'Number of votes configured in the cluster.',
       labels: [],
-      samples: ({ model }) => samplesOf([clusterWideMargin(model)], (margin) => [{}, margin?.expectedVotes]),
+      samples: ({ model }) => buildMetricSamples([clusterWideMargin(model)], (margin) => [{}, margin?.expectedVotes]),
     },
     proxmox_watchdog_cluster_losing_costs_quorum: {
       help: 'Whether the cluster would lose quorum if this node failed; absent if the node is offline.',
       labels: ['node'],
-      samples: ({ model }) => samplesOf(model.nodes, ({ name, costsQuorum }) => [{ node: name }, costsQuorum]),
+      samples: ({ model }) => buildMetricSamples(model.nodes, ({ name, costsQuorum }) => [{ node: name }, costsQuorum]),
     },
   },
 }

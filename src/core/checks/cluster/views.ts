@@ -1,8 +1,8 @@
 import { viewsAgree } from '../../cluster/agreement.ts'
 import type { ClusterModel, NodeModel } from '../../cluster/model-types.ts'
 import { type Check, type CheckAlert, type Finding, MINUTE, SECOND } from '../frame/check.ts'
-import { nodeResolutionMessage, samplesOf } from '../frame/subjects.ts'
-import { hasJustBooted } from '../nodes/absences.ts'
+import { buildMetricSamples, nodeResolutionMessage } from '../frame/subjects.ts'
+import { hasJustBooted } from '../nodes/planned-downtime.ts'
 
 const CLUSTER_SUBJECT = ''
 
@@ -14,32 +14,34 @@ const viewsDisagree: CheckAlert = {
   forMs: MINUTE,
   keepFiringMs: MINUTE,
   expectedInPowerFailure: true,
-  summary: (what) => `The nodes of ${what} disagree about its state`,
+  summary: (subjectName) => `The nodes of ${subjectName} disagree about its state`,
   failing({ model }): Finding[] {
-    const { agreement, nodes } = model
-    if (agreement.differences.length === 0) return []
-    const isJoining = agreement.splitBrain === undefined && nodes.some(({ name }) => hasJustBooted(model, name))
+    const { viewComparison, nodes } = model
+    if (viewComparison.differences.length === 0) return []
+    const isJoining = viewComparison.splitBrain === undefined && nodes.some(({ name }) => hasJustBooted(model, name))
     // An isolated node disagrees about every other member, so only its loss of quorum is described.
-    const isCutOff = agreement.differences.some(({ about }) => about === 'quorum')
-    const sentences = agreement.differences
-      .filter(({ about }) => !isCutOff || about !== 'membership')
+    const hasIsolatedNode = viewComparison.differences.some(({ about }) => about === 'quorum')
+    const sentences = viewComparison.differences
+      .filter(({ about }) => !hasIsolatedNode || about !== 'membership')
       .slice(0, 5)
       .map(({ sentence }) => sentence)
     return [
       {
         subject: CLUSTER_SUBJECT,
-        sentence: [...(agreement.splitBrain === undefined ? [] : [agreement.splitBrain]), ...sentences].join(' '),
+        sentence: [...(viewComparison.splitBrain === undefined ? [] : [viewComparison.splitBrain]), ...sentences].join(
+          ' ',
+        ),
         suppressedBy: isJoining ? 'A node that has just booted is still joining the cluster.' : undefined,
       },
     ]
   },
   isKnown: ({ model }) => model.trusted,
-  resolution: () => 'The nodes agree on the state of the cluster again.',
+  describeResolution: () => 'The nodes agree on the state of the cluster again.',
 }
 
 /** Reports whether any poll has succeeded or failed since startup. Nothing is known before that. */
-function hasBeenPolled({ agreement, unreached }: ClusterModel): boolean {
-  return Object.keys(agreement.views).length + Object.keys(unreached).length > 0
+function hasBeenPolled({ viewComparison, unreached }: ClusterModel): boolean {
+  return Object.keys(viewComparison.views).length + Object.keys(unreached).length > 0
 }
 
 const staleView: CheckAlert = {
@@ -51,13 +53,13 @@ const staleView: CheckAlert = {
   forMs: 3 * MINUTE,
   keepFiringMs: MINUTE,
   expectedInPowerFailure: true,
-  summary: (what) => `${what} is not reporting its status`,
-  failing({ model, stops, clues }) {
+  summary: (subjectName) => `${subjectName} is not reporting its status`,
+  failing({ model, stops, evidence }) {
     if (!hasBeenPolled(model)) return []
-    const fresh = Object.values(model.agreement.views).some(
+    const hasFreshView = Object.values(model.viewComparison.views).some(
       ({ standing }) => standing === 'fresh' || standing === 'no-quorum',
     )
-    if (!fresh) {
+    if (!hasFreshView) {
       return [
         {
           subject: CLUSTER_SUBJECT,
@@ -68,16 +70,16 @@ const staleView: CheckAlert = {
     return model.nodes
       .filter((node) => node.online === true && isNotResponding(node, model))
       .map((node): Finding => {
-        const onPurpose = stops[node.name] !== undefined || clues.nodesExpectedDown?.includes(node.name) === true
+        const isPlanned = stops[node.name] !== undefined || evidence.nodesExpectedDown?.includes(node.name) === true
         return {
           subject: node.name,
-          sentence: `${node.name} is online in cluster ${model.cluster}, but its API is not reporting its status${whyNotResponding(node, model)}`,
-          suppressedBy: onPurpose ? `${node.name} is being shut down on purpose.` : undefined,
+          sentence: `${node.name} is online in cluster ${model.cluster}, but its API is not reporting its status${formatErrorSuffix(node, model)}`,
+          suppressedBy: isPlanned ? `${node.name} is being shut down on purpose.` : undefined,
         }
       })
   },
   isKnown: ({ model }, subject) => (subject === CLUSTER_SUBJECT ? hasBeenPolled(model) : model.trusted),
-  resolution(subject, context) {
+  describeResolution(subject, context) {
     if (subject === CLUSTER_SUBJECT) return 'The cluster is reporting its status again.'
     return nodeResolutionMessage(({ name, online, standing }) => {
       if (standing === 'fresh' || standing === 'no-quorum') return `${name} is reporting its status again.`
@@ -89,16 +91,16 @@ const staleView: CheckAlert = {
 /** Reports whether a node has an endpoint that is not responding. Nodes without an endpoint are not polled. */
 function isNotResponding(node: NodeModel, model: ClusterModel): boolean {
   if (node.standing === 'fresh' || node.standing === 'no-quorum') return false
-  return node.asked || unreachableEndpointOf(node, model) !== undefined
+  return node.asked || findUnreachableEndpoint(node, model) !== undefined
 }
 
-function whyNotResponding(node: NodeModel, model: ClusterModel): string {
-  const why = node.errors.status ?? model.unreached[unreachableEndpointOf(node, model) ?? '']
-  return why === undefined ? '.' : `: ${why.sentence}`
+function formatErrorSuffix(node: NodeModel, model: ClusterModel): string {
+  const error = node.errors.status ?? model.unreached[findUnreachableEndpoint(node, model) ?? '']
+  return error === undefined ? '.' : `: ${error.sentence}`
 }
 
 /** Finds a node's endpoint by address, because an endpoint that never responded has no known node name. */
-function unreachableEndpointOf({ name, ip }: NodeModel, { unreached }: ClusterModel): string | undefined {
+function findUnreachableEndpoint({ name, ip }: NodeModel, { unreached }: ClusterModel): string | undefined {
   return Object.keys(unreached).find((endpoint) => {
     const host = /^(?:\w+:\/\/)?\[?([^\]/]+?)\]?(?::\d+)?(?:\/|$)/.exec(endpoint)?.[1]
     return host !== undefined && (host === ip || host === name)
@@ -115,13 +117,13 @@ export const nodeViews: Check = {
     proxmox_watchdog_cluster_views_agree: {
       help: 'Whether the recently polled nodes agree on membership and quorum; absent if fewer than two responded.',
       labels: [],
-      samples: ({ model }) => samplesOf([viewsAgree(model.agreement)], (agree) => [{}, agree]),
+      samples: ({ model }) => buildMetricSamples([viewsAgree(model.viewComparison)], (agree) => [{}, agree]),
     },
     proxmox_watchdog_cluster_view_age_seconds: {
       help: 'Time since the cluster status was last read from the node; absent if it was never read.',
       labels: ['node'],
       samples: ({ model }) =>
-        samplesOf(model.nodes, ({ name, viewAgeMs }) => [{ node: name }, viewAgeMs && viewAgeMs / SECOND]),
+        buildMetricSamples(model.nodes, ({ name, viewAgeMs }) => [{ node: name }, viewAgeMs && viewAgeMs / SECOND]),
     },
   },
 }

@@ -1,7 +1,7 @@
 import { SECTION_TABLE } from '../../cluster/sections.ts'
 import type { ApiFailure, ReadError } from '../../cluster/types.ts'
-import { list } from '../../phrase.ts'
-import { memoized } from '../../state/derived.ts'
+import { formatList } from '../../format.ts'
+import { memoizeByIdentity } from '../../state/memoize.ts'
 import {
   type AnyCheck,
   type CheckAlert,
@@ -10,10 +10,10 @@ import {
   type Finding,
   MINUTE,
   type SourceKind,
-  type Unwatched,
+  type UncheckedItem,
 } from './check.ts'
-import { clusterOfContext } from './context.ts'
-import { isDataCurrent } from './judge.ts'
+import { asClusterContext } from './context.ts'
+import { isDataCurrent } from './evaluate.ts'
 import type { Reading } from './reading.ts'
 
 /**
@@ -33,7 +33,7 @@ export const PERSISTENT_FAILURES: ReadonlySet<ApiFailure> = new Set([
 
 const SERVER_OFF_FAILURES: ReadonlySet<ApiFailure> = new Set(['unreachable', 'timeout'])
 
-export type BlindSpot = Unwatched & {
+export type BlindSpot = UncheckedItem & {
   /** The reading for which the token lacks a privilege. */
   readonly forbidden?: Pick<Reading, 'what' | 'needs'>
   /** True if the blind spot is expected, or if another alert reports its cause. */
@@ -43,14 +43,15 @@ export type BlindSpot = Unwatched & {
 /**
  * Lists the data that a check cannot read, and why. Offline nodes are omitted because a separate alert reports them.
  */
-export function blindSpotsOf(check: AnyCheck, context: CheckContext): readonly BlindSpot[] {
-  const bug = context.internalErrors.get(check.name)
-  if (bug !== undefined) return [{ what: `"${check.title}"`, why: `Please report this internal error: ${bug}` }]
-  const cluster = clusterOfContext(context)
+export function findBlindSpots(check: AnyCheck, context: CheckContext): readonly BlindSpot[] {
+  const internalError = context.internalErrors.get(check.name)
+  if (internalError !== undefined)
+    return [{ what: `"${check.title}"`, why: `Please report this internal error: ${internalError}` }]
+  const cluster = asClusterContext(context)
   if (cluster?.model.trusted === false) return []
   const online = cluster?.model.nodes.filter((node) => node.online === true).map(({ name }) => name) ?? []
-  const readings = (check.readings ?? []).flatMap((reading) =>
-    (reading.per === 'node' ? online : [undefined]).flatMap((node): BlindSpot[] => {
+  const readingSpots = (check.readings ?? []).flatMap((reading) =>
+    (reading.scope === 'node' ? online : [undefined]).flatMap((node): BlindSpot[] => {
       const result = context.read(reading, node)
       if (result.state !== 'unknown' || result.error === undefined) return []
       const { code, sentence } = result.error
@@ -60,8 +61,9 @@ export function blindSpotsOf(check: AnyCheck, context: CheckContext): readonly B
       ]
     }),
   )
-  const ofCluster = cluster === undefined ? [] : [...unreadSections(check, cluster), ...unreadJournals(check, cluster)]
-  return [...ofCluster, ...readings, ...(check.unwatched?.(context) ?? [])]
+  const clusterSpots =
+    cluster === undefined ? [] : [...findUnreadableSections(check, cluster), ...findUnreadableJournals(check, cluster)]
+  return [...clusterSpots, ...readingSpots, ...(check.unwatched?.(context) ?? [])]
 }
 
 /** Reports whether a node's own endpoint has stopped responding. PveViewStale covers that case. */
@@ -69,42 +71,47 @@ function isApiDown(cluster: ClusterContext | undefined, node: string | undefined
   return cluster?.model.nodes.some(({ name, standing }) => name === node && standing === 'stale') === true
 }
 
-function unreadSections({ sections = [] }: AnyCheck, { model }: ClusterContext): BlindSpot[] {
+function findUnreadableSections({ sections = [] }: AnyCheck, { model }: ClusterContext): BlindSpot[] {
   const spots: BlindSpot[] = []
   for (const section of sections) {
-    const { describes, what } = SECTION_TABLE[section]
-    if (describes === 'cluster' && model.sections[section]?.fresh === true) continue
+    const { dataScope, what } = SECTION_TABLE[section]
+    if (dataScope === 'cluster' && model.sections[section]?.fresh === true) continue
     for (const { name, online, standing, errors } of model.nodes) {
       const error = errors[section]
       if (online !== true || error === undefined || error.code === 'not-supported') continue
       const isExplained = standing !== 'fresh' || PERSISTENT_FAILURES.has(error.code)
-      spots.push({ node: describes === 'node' ? name : undefined, what, why: error.sentence, isExplained })
+      spots.push({ node: dataScope === 'node' ? name : undefined, what, why: error.sentence, isExplained })
     }
   }
   return spots
 }
 
 /** Describes the journal as if it were a reading, so that a missing privilege is reported in the same way. */
-const JOURNAL: Pick<Reading, 'what' | 'needs'> = {
+const JOURNAL_PSEUDO_READING: Pick<Reading, 'what' | 'needs'> = {
   what: 'the journal',
   needs: [{ path: '/nodes', anyOf: ['Sys.Syslog'], below: true }],
 }
 
-function unreadJournals({ journals = [] }: AnyCheck, cluster: ClusterContext): BlindSpot[] {
+function findUnreadableJournals({ journals = [] }: AnyCheck, cluster: ClusterContext): BlindSpot[] {
   if (journals.length === 0) return []
   return cluster.model.nodes.flatMap(({ name, online }) => {
-    const error: Pick<ReadError, 'code' | 'sentence'> | undefined = cluster.clues.journalErrors?.[name]
+    const error: Pick<ReadError, 'code' | 'sentence'> | undefined = cluster.evidence.journalErrors?.[name]
     if (online !== true || error === undefined) return []
-    const spot = { node: name, what: JOURNAL.what, why: error.sentence, isExplained: isApiDown(cluster, name) }
-    return [error.code === 'forbidden' ? { ...spot, forbidden: JOURNAL } : spot]
+    const spot = {
+      node: name,
+      what: JOURNAL_PSEUDO_READING.what,
+      why: error.sentence,
+      isExplained: isApiDown(cluster, name),
+    }
+    return [error.code === 'forbidden' ? { ...spot, forbidden: JOURNAL_PSEUDO_READING } : spot]
   })
 }
 
 const MAX_REASONS = 3
 
-function describeBlindSpots(place: string, spots: readonly BlindSpot[]): string {
+function describeBlindSpots(location: string, spots: readonly BlindSpot[]): string {
   const reasons = [...new Set(spots.map(({ why }) => why))].slice(0, MAX_REASONS)
-  return `The watchdog cannot check ${list([...new Set(spots.map(({ what }) => what))])} on ${place}, so a failure there would go unnoticed. ${reasons.join(' ')}`
+  return `The watchdog cannot check ${formatList([...new Set(spots.map(({ what }) => what))])} on ${location}, so a failure there would go unnoticed. ${reasons.join(' ')}`
 }
 
 const SOURCE_TEXTS = {
@@ -113,21 +120,25 @@ const SOURCE_TEXTS = {
 } as const
 
 /** Builds the check that raises an alert when any other check of a source cannot read its data. */
-export function blindSpotCheck(kind: SourceKind, checks: readonly AnyCheck[]): AnyCheck {
+export function createBlindSpotCheck(kind: SourceKind, checks: readonly AnyCheck[]): AnyCheck {
   const { prefix, noun, firstStep } = SOURCE_TEXTS[kind]
-  const spotsIn = memoized((context: CheckContext) => checks.flatMap((check) => blindSpotsOf(check, context)))
-  const forbiddenIn = (context: CheckContext) => [...new Set(spotsIn(context).flatMap((spot) => spot.forbidden ?? []))]
+  const getBlindSpots = memoizeByIdentity((context: CheckContext) =>
+    checks.flatMap((check) => findBlindSpots(check, context)),
+  )
+  const getForbiddenReadings = (context: CheckContext) => [
+    ...new Set(getBlindSpots(context).flatMap((spot) => spot.forbidden ?? [])),
+  ]
   /**
    * Reports whether every reading has current data or was denied. This keeps an alert open after a restart until all
    * readings have been tried again.
    */
   const hasTriedAll = (context: CheckContext, subject: string) =>
     checks.every((check) => {
-      const untried = check.readings?.filter((reading) => {
-        const result = context.read(reading, reading.per === 'node' ? subject : '')
+      const permittedReadings = check.readings?.filter((reading) => {
+        const result = context.read(reading, reading.scope === 'node' ? subject : '')
         return result.state !== 'unknown' || result.error?.code !== 'forbidden'
       })
-      return isDataCurrent({ ...check, sections: [], readings: untried }, context, subject)
+      return isDataCurrent({ ...check, sections: [], readings: permittedReadings }, context, subject)
     })
   const unwatched: CheckAlert<CheckContext> = {
     severity: 'warning',
@@ -139,19 +150,20 @@ export function blindSpotCheck(kind: SourceKind, checks: readonly AnyCheck[]): A
     expectedInPowerFailure: true,
     summary: (what) => `${what} is only partially monitored`,
     failing(context) {
-      const spots = spotsIn(context).filter(({ forbidden, isExplained }) => !forbidden && isExplained !== true)
+      const spots = getBlindSpots(context).filter(({ forbidden, isExplained }) => !forbidden && isExplained !== true)
       return [...Map.groupBy(spots, ({ node = '' }) => node)].map(
-        ([node, own]): Finding => ({
+        ([node, nodeSpots]): Finding => ({
           subject: node,
-          sentence: describeBlindSpots(node || `${noun} ${context.source}`, own),
-          suppressedBy: plannedWorkOn(node, clusterOfContext(context)),
+          sentence: describeBlindSpots(node || `${noun} ${context.source}`, nodeSpots),
+          suppressedBy: plannedDowntimeReason(node, asClusterContext(context)),
         }),
       )
     },
     isKnown: (context, subject) =>
-      !spotsIn(context).some(({ node = '', forbidden }) => node === subject && !forbidden) &&
+      !getBlindSpots(context).some(({ node = '', forbidden }) => node === subject && !forbidden) &&
       hasTriedAll(context, subject),
-    resolution: (subject, { source }) => `Monitoring data for ${subject || `${noun} ${source}`} is available again.`,
+    describeResolution: (subject, { source }) =>
+      `Monitoring data for ${subject || `${noun} ${source}`} is available again.`,
   }
   const privilegeMissing: CheckAlert<CheckContext> = {
     severity: 'info',
@@ -162,16 +174,16 @@ export function blindSpotCheck(kind: SourceKind, checks: readonly AnyCheck[]): A
     keepFiringMs: 0,
     summary: (what) => `The API token for ${what} lacks a privilege`,
     failing(context) {
-      const readings = forbiddenIn(context)
+      const readings = getForbiddenReadings(context)
       if (readings.length === 0) return []
       const needs = readings.flatMap((reading) => reading.needs)
       const privileges = [...new Set(needs.map(({ anyOf, path }) => `${anyOf[0]} on ${path}`))]
       const command = context.grantCommand?.(needs)
-      const sentence = `The watchdog does not have permission to read ${list(readings.map(({ what }) => what))} on ${noun} ${context.source}. Its token needs ${list(privileges)}.`
+      const sentence = `The watchdog does not have permission to read ${formatList(readings.map(({ what }) => what))} on ${noun} ${context.source}. Its token needs ${formatList(privileges)}.`
       return [{ subject: '', sentence: command === undefined ? sentence : `${sentence} ${command}` }]
     },
     isKnown: (context) => checks.every((check) => isDataCurrent({ ...check, sections: [] }, context)),
-    resolution: () => 'The token now has the privileges that the checks need.',
+    describeResolution: () => 'The token now has the privileges that the checks need.',
   }
   return {
     ...{ name: 'blind-spots', title: 'Monitoring coverage', source: kind },
@@ -180,7 +192,7 @@ export function blindSpotCheck(kind: SourceKind, checks: readonly AnyCheck[]): A
   }
 }
 
-function plannedWorkOn(node: string, cluster: ClusterContext | undefined): string | undefined {
-  const isPlanned = cluster?.clues.nodesExpectedDown?.includes(node) === true || cluster?.stops[node] !== undefined
+function plannedDowntimeReason(node: string, cluster: ClusterContext | undefined): string | undefined {
+  const isPlanned = cluster?.evidence.nodesExpectedDown?.includes(node) === true || cluster?.stops[node] !== undefined
   return isPlanned ? `${node} is in maintenance or shutting down.` : undefined
 }

@@ -1,4 +1,4 @@
-import type { CheckAlertName, ClusterSubjectKind } from '../../alert-catalog/own-types.ts'
+import type { CheckAlertName, ClusterSubjectKind } from '../../alert-catalog/built-in-types.ts'
 import type { AlertSeverity, Labels } from '../../alert-catalog/types.ts'
 import type { BootsByNode } from '../../cluster/boots.ts'
 import type { CleanStopIndicators } from '../../cluster/clean-stops.ts'
@@ -6,7 +6,7 @@ import type { ExternalFacts } from '../../cluster/external-facts.ts'
 import type { ClusterModel } from '../../cluster/model-types.ts'
 import type { RequiredPrivilege } from '../../cluster/sections.ts'
 import type { Section } from '../../cluster/types.ts'
-import type { At } from '../../time.ts'
+import type { Instant } from '../../time.ts'
 import type { JournalReading, Reading, ReadingState } from './reading.ts'
 import type { Threshold, ThresholdTarget } from './thresholds.ts'
 
@@ -28,7 +28,7 @@ export type OpenAlert = {
   readonly subject: string
   readonly firing: boolean
   /** When the alert was first raised. */
-  readonly since?: At
+  readonly since?: Instant
   readonly sentence?: string
   readonly labels?: Labels
 }
@@ -37,11 +37,11 @@ export type OpenAlert = {
 export type CheckContext = {
   /** The configured name of the cluster or Backup Server. */
   readonly source: string
-  readonly now: At
+  readonly now: Instant
   /** Returns the state of a reading. Omit `node` for a reading that is polled once per source. */
   read<T>(reading: Reading<T>, node?: string): ReadingState<T>
   /** Returns the current values of a reading, leaving out the nodes for which it is unknown or does not apply. */
-  known<T>(reading: Reading<T>): readonly { readonly node: string; readonly value: T; readonly at: At }[]
+  known<T>(reading: Reading<T>): readonly { readonly node: string; readonly value: T; readonly at: Instant }[]
   threshold(threshold: Threshold, target?: ThresholdTarget): number
   /** Returns the open alerts with this name. Their subjects do not include the source. */
   open(alert: CheckAlertName): readonly OpenAlert[]
@@ -58,7 +58,7 @@ export type ClusterFacts = {
   readonly model: ClusterModel
   readonly boots: BootsByNode
   readonly stops: CleanStopIndicators
-  readonly clues: ExternalFacts
+  readonly evidence: ExternalFacts
 }
 
 export type ClusterContext = CheckContext &
@@ -82,7 +82,7 @@ export type Finding = {
   /** The reason to suppress a new alert, such as a running backup. An alert that is already firing continues. */
   readonly suppressedBy?: string
   /** Identifies the occurrence. A new value makes the alert fire again even if it never resolved. */
-  readonly episode?: string
+  readonly occurrenceId?: string
 }
 
 /** The definition of one alert of a check, including the functions that evaluate it. */
@@ -113,7 +113,7 @@ export type CheckAlert<Context = ClusterContext> = {
    * Returns the alert's title. `what` is a phrase such as `pve1/tank in cluster home`, and `labels` are derived from
    * the subject.
    */
-  summary(what: string, labels: Labels): string
+  summary(subjectName: string, labels: Labels): string
   /** Returns all current problems. It is called every few seconds. */
   failing(context: Context): readonly Finding[]
   /**
@@ -123,7 +123,7 @@ export type CheckAlert<Context = ClusterContext> = {
    */
   isKnown?(context: Context, subject: string): boolean
   /** Describes how the alert ended: either the subject has recovered, or the check no longer applies to it. */
-  resolution(subject: string, context: Context): string
+  describeResolution(subject: string, context: Context): string
 }
 
 export type Sample = { readonly labels?: Labels; readonly value: number }
@@ -157,7 +157,7 @@ export type CheckRow = {
 }
 
 /** Something that a check cannot evaluate even though the data was read successfully. */
-export type Unwatched = {
+export type UncheckedItem = {
   readonly node?: string
   /** The data that cannot be checked, such as `the schedule of backup job daily`. */
   readonly what: string
@@ -165,7 +165,7 @@ export type Unwatched = {
   readonly why: string
 }
 
-type CheckOf<Context> = {
+type BaseCheck<Context> = {
   /** A stable name for the API, such as `zfs-pools`. */
   readonly name: string
   readonly title: string
@@ -180,21 +180,21 @@ type CheckOf<Context> = {
    * Returns what the check cannot evaluate. Unreadable sections and readings are reported automatically and need not be
    * included.
    */
-  unwatched?(context: Context): readonly Unwatched[]
+  unwatched?(context: Context): readonly UncheckedItem[]
   /** Returns the rows that the web page and the API show. It is called only on request. */
   rows?(context: Context): readonly CheckRow[]
 }
 
 /** A check of a Proxmox VE cluster. See CONTRIBUTING.md for how to add one. */
-export type Check = CheckOf<ClusterContext> & {
+export type Check = BaseCheck<ClusterContext> & {
   readonly source?: 'cluster'
   /** The parts of the cluster model that the check depends on. */
   readonly sections?: readonly Section[]
   readonly journals?: readonly JournalReading[]
 }
 
-export type BackupServerCheck = CheckOf<BackupServerContext> & { readonly source: 'backup-server' }
+export type BackupServerCheck = BaseCheck<BackupServerContext> & { readonly source: 'backup-server' }
 
 /** A check of any kind of source, for code that passes the context through without inspecting it. */
-export type AnyCheck = CheckOf<CheckContext> & Pick<Check, 'sections' | 'journals'> & { readonly source?: SourceKind }
+export type AnyCheck = BaseCheck<CheckContext> & Pick<Check, 'sections' | 'journals'> & { readonly source?: SourceKind }
 export type SourceKind = 'cluster' | 'backup-server'

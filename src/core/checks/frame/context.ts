@@ -1,5 +1,5 @@
 import type { ClusterModel } from '../../cluster/model-types.ts'
-import { type At, elapsedMs } from '../../time.ts'
+import { elapsedMs, type Instant } from '../../time.ts'
 import type { BackupServerContext, CheckContext, ClusterContext, ClusterFacts, OpenAlert } from './check.ts'
 import {
   type JournalReading,
@@ -27,46 +27,52 @@ export type CheckInputs = {
 
 export type ClusterInputs = CheckInputs & Partial<Omit<ClusterFacts, 'model'>>
 
-export function clusterContext(model: ClusterModel, inputs: ClusterInputs = {}): ClusterContext {
-  const { boots = {}, stops = {}, clues = {}, journals } = inputs
+export function createClusterContext(model: ClusterModel, inputs: ClusterInputs = {}): ClusterContext {
+  const { boots = {}, stops = {}, evidence = {}, journals } = inputs
   const nodes = model.nodes.map(({ name }) => name)
   return {
-    ...sourceContext(model.cluster, model.at, nodes, inputs),
-    ...{ model, boots, stops, clues },
+    ...createSourceContext(model.cluster, model.at, nodes, inputs),
+    ...{ model, boots, stops, evidence },
     journal: <T>(reading: JournalReading<T>, node: string) => journals?.get(readingKey(reading, node)) as T | undefined,
   }
 }
 
-export function backupServerContext(
+export function createBackupServerContext(
   server: string,
-  now: At,
+  now: Instant,
   clusters: readonly ClusterModel[],
   inputs: CheckInputs,
 ): BackupServerContext {
-  return { ...sourceContext(server, now, [], inputs), clusters }
+  return { ...createSourceContext(server, now, [], inputs), clusters }
 }
 
 /** Returns the context as a ClusterContext, or undefined if its source is not a cluster. */
-export function clusterOfContext(context: CheckContext): ClusterContext | undefined {
+export function asClusterContext(context: CheckContext): ClusterContext | undefined {
   return 'model' in context ? (context as ClusterContext) : undefined
 }
 
-export function subjectWithSource(source: string, within: string): string {
-  return within === '' ? source : `${source}/${within}`
+export function qualifySubject(source: string, localSubject: string): string {
+  return localSubject === '' ? source : `${source}/${localSubject}`
 }
 
-function sourceContext(source: string, now: At, nodes: readonly string[], inputs: CheckInputs): CheckContext {
+function createSourceContext(
+  source: string,
+  now: Instant,
+  nodes: readonly string[],
+  inputs: CheckInputs,
+): CheckContext {
   const { readings, settings = DEFAULT_CHECK_SETTINGS, open = [], grantCommand, mayBeOff = false } = inputs
-  const own = open
+  const sourceAlerts = open
     .filter(({ subject }) => subject === source || subject.startsWith(`${source}/`))
-    .map((each) => ({ ...each, subject: each.subject.slice(source.length + 1) }))
-  const openByName = Map.groupBy(own, ({ name }) => name)
-  const read = <T>(reading: Reading<T>, node = '') => stateOf(reading, readings?.get(readingKey(reading, node)), now)
+    .map((openAlert) => ({ ...openAlert, subject: openAlert.subject.slice(source.length + 1) }))
+  const openByName = Map.groupBy(sourceAlerts, ({ name }) => name)
+  const read = <T>(reading: Reading<T>, node = '') =>
+    toReadingState(reading, readings?.get(readingKey(reading, node)), now)
   return {
     ...{ source, now, read, grantCommand, mayBeOff },
     internalErrors: new Map(),
     known: (reading) =>
-      (reading.per === 'node' ? nodes : ['']).flatMap((node) => {
+      (reading.scope === 'node' ? nodes : ['']).flatMap((node) => {
         const result = read(reading, node)
         return result.state === 'known' ? [{ node, value: result.value, at: result.at }] : []
       }),
@@ -75,12 +81,12 @@ function sourceContext(source: string, now: At, nodes: readonly string[], inputs
   }
 }
 
-function stateOf<T>(reading: Reading<T>, record: ReadingRecord | undefined, now: At): ReadingState<T> {
+function toReadingState<T>(reading: Reading<T>, record: ReadingRecord | undefined, now: Instant): ReadingState<T> {
   const { last, error } = record ?? {}
   const isCurrent = last !== undefined && elapsedMs(last.at, now) <= maxReadingAgeMs(reading)
   if (last === undefined || last.value === NOT_APPLICABLE) {
     return isCurrent ? { state: 'not-applicable' } : { state: 'unknown', error }
   }
-  const known = { value: last.value as T, at: last.at }
-  return isCurrent ? { state: 'known', ...known } : { state: 'unknown', last: known, error }
+  const lastValue = { value: last.value as T, at: last.at }
+  return isCurrent ? { state: 'known', ...lastValue } : { state: 'unknown', last: lastValue, error }
 }

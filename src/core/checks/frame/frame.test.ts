@@ -1,29 +1,29 @@
 import { globSync, readFileSync } from 'node:fs'
 import { describe, expect, it } from 'vitest'
+import { pve3Dead } from '../../cluster/testing/fixtures.ts'
 import { guest, NOW, storage } from '../../cluster/testing/lab.ts'
-import { open } from '../../cluster/testing/scene.ts'
-import { pve3Dead } from '../../cluster/testing/situations.ts'
-import { ALL_CHECKS, CHECK_ALERTS, declaredBy } from '../catalog.ts'
+import { buildOpenAlert } from '../../cluster/testing/run-checks.ts'
+import { ALL_CHECKS, CHECK_ALERTS, collectDeclarations } from '../catalog.ts'
 import { guestsRunning } from '../guests/guest-down.ts'
 import { storageSpace } from '../storage/storage-full.ts'
-import { fanCheck, fans } from '../testing/example.ts'
-import { judge, Refusal, readWith, type Scene } from '../testing/scene.ts'
+import { fanCheck, fansReading } from '../testing/example.ts'
+import { type CheckScenario, evaluateCheck, FailedRequest, runReadingWithResponses } from '../testing/scenario.ts'
 import type { BackupServerCheck, Check } from './check.ts'
 import { NOT_APPLICABLE } from './reading.ts'
 
 const ok = [{ name: 'cpu', state: 'ok' }]
 /** Returns readings in which pve1 has the given value, and the other nodes are fine. */
-const onPve1 = (value: unknown, ageS?: number): Scene['readings'] => [
-  [fans, 'pve1', value, ageS],
-  [fans, 'pve2', ok],
-  [fans, 'pve3', ok],
+const onPve1 = (value: unknown, ageS?: number): CheckScenario['readings'] => [
+  [fansReading, 'pve1', value, ageS],
+  [fansReading, 'pve2', ok],
+  [fansReading, 'pve3', ok],
 ]
 
 describe('readings', () => {
   const listed = { '/nodes/pve1/fans': [{ name: 'cpu' }] }
 
   it('a reading sends its follow-up requests in turn', () => {
-    expect(readWith(fans, { ...listed, '/nodes/pve1/fans/cpu': 'ok' })).toEqual({
+    expect(runReadingWithResponses(fansReading, { ...listed, '/nodes/pve1/fans/cpu': 'ok' })).toEqual({
       asked: ['/nodes/pve1/fans', '/nodes/pve1/fans/cpu'],
       value: ok,
     })
@@ -33,61 +33,68 @@ describe('readings', () => {
     ['an unsupported first request', {}, { value: NOT_APPLICABLE }],
     [
       'an error that it recognizes',
-      { '/nodes/pve1/fans': new Refusal('server-error', 'fanless') },
+      { '/nodes/pve1/fans': new FailedRequest('server-error', 'fanless') },
       { value: NOT_APPLICABLE },
     ],
     ['an unsupported follow-up request', listed, { error: 'not-supported' }],
-    ['a hang, whatever its text', { '/nodes/pve1/fans': new Refusal('timeout', 'fanless') }, { error: 'timeout' }],
+    [
+      'a hang, whatever its text',
+      { '/nodes/pve1/fans': new FailedRequest('timeout', 'fanless') },
+      { error: 'timeout' },
+    ],
     ['an unexpected format', { '/nodes/pve1/fans': 'text' }, { error: 'malformed-answer' }],
   ])('a reading ends rightly after %s', (_, answers, expected) => {
-    expect(readWith(fans, answers)).toMatchObject(expected)
+    expect(runReadingWithResponses(fansReading, answers)).toMatchObject(expected)
   })
 
   it('a parser that throws fails only its own reading', () => {
     const read = () => {
       throw new TypeError('unexpected')
     }
-    expect(readWith({ ...fans, read }, {}).error).toBe('malformed-answer')
+    expect(runReadingWithResponses({ ...fansReading, read }, {}).error).toBe('malformed-answer')
   })
 })
 
 describe('the four outcomes', () => {
-  const firing = [open('PveFanStopped', 'home/pve1/cpu')]
+  const firing = [buildOpenAlert('PveFanStopped', 'home/pve1/cpu')]
 
   it('a finding fails its check and the row above it', () => {
-    const { failing, result } = judge(fanCheck, { readings: onPve1([{ name: 'cpu', state: 'odd' }]) })
+    const { failing, result } = evaluateCheck(fanCheck, { readings: onPve1([{ name: 'cpu', state: 'odd' }]) })
     expect([failing, result.state]).toEqual([['PveFanStopped home/pve1/cpu'], 'failing'])
     expect(result.rows.map(({ state }) => state)).toEqual(['failing', 'ok', 'ok'])
   })
 
   it.each([ok, NOT_APPLICABLE])('an alert ends once its node is fine or the check does not apply', (value) => {
-    const { resolved, result } = judge(fanCheck, { readings: onPve1(value), open: firing })
+    const { resolved, result } = evaluateCheck(fanCheck, { readings: onPve1(value), open: firing })
     expect([resolved, result.state]).toEqual([['PveFanStopped home/pve1/cpu'], 'ok'])
   })
 
   it.each([
     ['its reading is old', onPve1(ok, 1_000)],
-    ['its reading fails', onPve1(new Refusal('server-error'))],
+    ['its reading fails', onPve1(new FailedRequest('server-error'))],
     ['nothing has been read since a restart', []],
   ])('an alert stays, and is still shown, if %s', (_, readings) => {
-    const { resolved, result } = judge(fanCheck, { readings, open: firing })
+    const { resolved, result } = evaluateCheck(fanCheck, { readings, open: firing })
     expect([resolved, result.state]).toEqual([[], 'failing'])
-    expect(judge(fanCheck, { readings }).result.state).toBe('unknown')
+    expect(evaluateCheck(fanCheck, { readings }).result.state).toBe('unknown')
   })
 
   it('a check that applies to no node is silent', () => {
-    const readings = ['pve1', 'pve2', 'pve3'].map((node) => [fans, node, NOT_APPLICABLE] as const)
-    expect(judge(fanCheck, { readings })).toMatchObject({ failing: [], result: { state: 'not-applicable' } })
+    const readings = ['pve1', 'pve2', 'pve3'].map((node) => [fansReading, node, NOT_APPLICABLE] as const)
+    expect(evaluateCheck(fanCheck, { readings })).toMatchObject({ failing: [], result: { state: 'not-applicable' } })
   })
 })
 
 describe('blind spots', () => {
-  const broken = new Refusal('server-error', 'pve1 returned status 500.')
+  const broken = new FailedRequest('server-error', 'pve1 returned status 500.')
 
   it('one alert says what is not watched on a node, and why', () => {
     const errors = { storage: { at: NOW, code: 'timeout', sentence: 'pve1 did not respond.' } } as const
     const cluster = { specs: { pve1: { view: { errors } } } }
-    const { observations } = judge({ ...fanCheck, sections: ['storage'] }, { cluster, readings: onPve1(broken) })
+    const { observations } = evaluateCheck(
+      { ...fanCheck, sections: ['storage'] },
+      { cluster, readings: onPve1(broken) },
+    )
     expect(observations).toEqual([
       {
         ...{ name: 'PveUnwatched', subject: 'home/pve1', holds: true },
@@ -97,24 +104,28 @@ describe('blind spots', () => {
     ])
   })
 
-  it.each<[string, Scene]>([
+  it.each<[string, CheckScenario]>([
     ['is offline', { cluster: { specs: pve3Dead } }],
-    ['is in maintenance', { clues: { nodesExpectedDown: ['pve3'] } }],
-    ['is shut down in a power failure', { clues: { powerFailure: 'On battery.' } }],
+    ['is in maintenance', { evidence: { nodesExpectedDown: ['pve3'] } }],
+    ['is shut down in a power failure', { evidence: { powerFailure: 'On battery.' } }],
   ])('a node that %s is not reported as unwatched', (_, scene) => {
-    expect(judge(fanCheck, { readings: [[fans, 'pve3', broken]] }).failing).toEqual(['PveUnwatched home/pve3'])
-    expect(judge(fanCheck, { ...scene, readings: [[fans, 'pve3', broken]] }).failing).toEqual([])
+    expect(evaluateCheck(fanCheck, { readings: [[fansReading, 'pve3', broken]] }).failing).toEqual([
+      'PveUnwatched home/pve3',
+    ])
+    expect(evaluateCheck(fanCheck, { ...scene, readings: [[fansReading, 'pve3', broken]] }).failing).toEqual([])
   })
 
   it('the alert about an unwatched node ends only when the node has been read', () => {
-    const firing = [open('PveUnwatched', 'home/pve1')]
-    expect(judge(fanCheck, { open: firing }).resolved).toEqual([])
-    expect(judge(fanCheck, { open: firing, readings: onPve1(ok) }).resolved).toEqual(['PveUnwatched home/pve1'])
+    const firing = [buildOpenAlert('PveUnwatched', 'home/pve1')]
+    expect(evaluateCheck(fanCheck, { open: firing }).resolved).toEqual([])
+    expect(evaluateCheck(fanCheck, { open: firing, readings: onPve1(ok) }).resolved).toEqual(['PveUnwatched home/pve1'])
   })
 
   it('a missing privilege is one notice for all nodes, with the command that grants it', () => {
-    const readings = ['pve1', 'pve2', 'pve3'].map((node) => [fans, node, new Refusal('forbidden')] as const)
-    const { observations } = judge(fanCheck, { readings, grantCommand: ([need]) => `Grant ${need?.anyOf}.` })
+    const readings = ['pve1', 'pve2', 'pve3'].map(
+      (node) => [fansReading, node, new FailedRequest('forbidden')] as const,
+    )
+    const { observations } = evaluateCheck(fanCheck, { readings, grantCommand: ([need]) => `Grant ${need?.anyOf}.` })
     expect(observations).toMatchObject([
       {
         name: 'PvePrivilegeMissing',
@@ -129,14 +140,17 @@ describe('blind spots', () => {
       throw new TypeError('oops')
     }
     const check = { ...fanCheck, alerts: { PveFanStopped: { ...fanCheck.alerts.PveFanStopped!, failing } } }
-    const { observations } = judge(check, { readings: onPve1(ok), open: [open('PveFanStopped', 'home/pve1/cpu')] })
+    const { observations } = evaluateCheck(check, {
+      readings: onPve1(ok),
+      open: [buildOpenAlert('PveFanStopped', 'home/pve1/cpu')],
+    })
     expect(observations).toMatchObject([{ name: 'PveUnwatched', sentence: expect.stringContaining('TypeError: oops') }])
   })
 
   it('a journal that cannot be followed is reported for the checks that need it', () => {
-    const check: Check = { ...fanCheck, readings: [], journals: [{ name: 'fan', matches: /fan/, update: () => 1 }] }
+    const check: Check = { ...fanCheck, readings: [], journals: [{ name: 'fan', linePattern: /fan/, update: () => 1 }] }
     const failing = (code: 'timeout' | 'forbidden') =>
-      judge(check, { clues: { journalErrors: { pve2: { code, sentence: 'No.' } } } }).failing
+      evaluateCheck(check, { evidence: { journalErrors: { pve2: { code, sentence: 'No.' } } } }).failing
     expect([failing('timeout'), failing('forbidden')]).toEqual([
       ['PveUnwatched home/pve2'],
       ['PvePrivilegeMissing home'],
@@ -145,11 +159,11 @@ describe('blind spots', () => {
 
   it('guests whose state an online node does not know are reported as unwatched', () => {
     const cluster = { guests: [guest(100, 'pve1', { status: 'unknown' })] }
-    expect(judge(guestsRunning, { cluster }).failing).toEqual(['PveUnwatched home/pve1'])
+    expect(evaluateCheck(guestsRunning, { cluster }).failing).toEqual(['PveUnwatched home/pve1'])
   })
 
   it('a Backup Server that may be off is reported only if it responds with an error', () => {
-    const reading = { ...fans, per: 'source' } as const
+    const reading = { ...fansReading, scope: 'source' } as const
     const check: BackupServerCheck = {
       name: 'x',
       title: 'X',
@@ -159,7 +173,7 @@ describe('blind spots', () => {
       alerts: {},
     }
     const failing = (code: 'unreachable' | 'unauthorized', mayBeOff: boolean) =>
-      judge(check, { readings: [[reading, '', new Refusal(code)]], mayBeOff }).failing
+      evaluateCheck(check, { readings: [[reading, '', new FailedRequest(code)]], mayBeOff }).failing
     expect(failing('unreachable', true)).toEqual([])
     expect([failing('unreachable', false), failing('unauthorized', true)]).toEqual([
       ['PbsUnwatched vault'],
@@ -172,8 +186,8 @@ describe('thresholds', () => {
   const storages = ['pve1', 'pve2'].flatMap((node) =>
     ['local', 'tank'].map((name) => storage(node, name, { usedBytes: 85 })),
   )
-  const failing = (settings: Scene['settings']) =>
-    judge(storageSpace, { cluster: { storages }, settings }).failing.map((key) => key.split(' home/')[1])
+  const failing = (settings: CheckScenario['settings']) =>
+    evaluateCheck(storageSpace, { cluster: { storages }, settings }).failing.map((key) => key.split(' home/')[1])
 
   it('the most specific override of a threshold wins, wherever it stands', () => {
     expect(failing({})).toEqual([])
@@ -205,9 +219,9 @@ describe('the declarations', () => {
     ['checks', ALL_CHECKS.map(({ source = 'cluster', name }) => `${source} ${name}`)],
     ['alerts', ALL_CHECKS.flatMap(({ alerts }) => Object.keys(alerts))],
     ['metrics', ALL_CHECKS.flatMap(({ metrics = {} }) => Object.keys(metrics))],
-    ['readings', declaredBy(ALL_CHECKS, ({ readings }) => readings).map(({ name }) => name)],
-    ['journal readings', declaredBy(ALL_CHECKS, ({ journals }) => journals).map(({ name }) => name)],
-    ['thresholds', declaredBy(ALL_CHECKS, ({ thresholds }) => thresholds).map(({ key }) => key)],
+    ['readings', collectDeclarations(ALL_CHECKS, ({ readings }) => readings).map(({ name }) => name)],
+    ['journal readings', collectDeclarations(ALL_CHECKS, ({ journals }) => journals).map(({ name }) => name)],
+    ['thresholds', collectDeclarations(ALL_CHECKS, ({ thresholds }) => thresholds).map(({ key }) => key)],
   ])('no two %s have the same name', (_, names) => {
     expect(names.filter((name, index) => names.indexOf(name) !== index)).toEqual([])
   })

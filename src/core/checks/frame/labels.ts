@@ -11,7 +11,7 @@ export const SOURCE_LABELS = { cluster: 'cluster', 'backup-server': 'server' } a
 export function subjectLabels(about: CheckAlert['about'], subject: string, kind: SourceKind = 'cluster'): Labels {
   const [source = '', ...parts] = subject.split('/')
   const labels: Record<string, string> = { [SOURCE_LABELS[kind]]: source }
-  const names = labelNamesOf(about, parts)
+  const names = getLabelNames(about, parts)
   for (const [index, name] of names.entries()) {
     // The last label gets all remaining parts, because the ID of a guest or a pool may contain slashes.
     const value = parts.slice(index, index === names.length - 1 ? undefined : index + 1).join('/')
@@ -20,7 +20,7 @@ export function subjectLabels(about: CheckAlert['about'], subject: string, kind:
   return labels
 }
 
-function labelNamesOf(about: CheckAlert['about'], parts: readonly string[]): readonly string[] {
+function getLabelNames(about: CheckAlert['about'], parts: readonly string[]): readonly string[] {
   if (typeof about !== 'string') return about
   if (about === 'guest-or-node') return [/^(?:qemu|lxc)\//.test(parts.join('/')) ? 'guest' : 'node']
   if (about === 'storage') return parts.length > 1 ? ['node', 'storage'] : ['storage']
@@ -39,7 +39,7 @@ export function guestTitleFromDescription(description: string, id: string): stri
 }
 
 /** Returns the title of an alert. `subject` is `SOURCE` or `SOURCE/NAME`, such as `home/qemu/100`. */
-export function summaryOf(
+export function formatCheckAlertSummary(
   alert: CheckAlert<CheckContext>,
   kind: SourceKind,
   subject: string,
@@ -47,9 +47,9 @@ export function summaryOf(
 ): string {
   const [source = '', ...rest] = subject.split('/')
   const name = guestTitleFromDescription(description, rest.join('/'))
-  const [place, within] = kind === 'cluster' ? [`cluster ${source}`, 'in'] : [`Backup Server ${source}`, 'on']
+  const [sourceName, preposition] = kind === 'cluster' ? [`cluster ${source}`, 'in'] : [`Backup Server ${source}`, 'on']
   const summary = alert.summary(
-    name === '' ? place : `${name} ${within} ${place}`,
+    name === '' ? sourceName : `${name} ${preposition} ${sourceName}`,
     subjectLabels(alert.about, subject, kind),
   )
   return name === '' ? summary.replace(/^cluster /, 'Cluster ') : summary

@@ -1,10 +1,10 @@
 import type { ClusterModel } from '../../cluster/model-types.ts'
 import type { RequiredPrivilege } from '../../cluster/sections.ts'
-import type { ServerIdentity } from '../../cluster/server-storages.ts'
+import type { BackupServerIdentity } from '../../cluster/server-storages.ts'
 import type { ApiFailure, ReadError } from '../../cluster/types.ts'
-import { type JournalLine, parseLine } from '../../reboots/journal-line.ts'
+import { type JournalLine, parseJournalLine } from '../../reboots/journal-line.ts'
 import { type CodedFailure, failure, type Result } from '../../result.ts'
-import type { At } from '../../time.ts'
+import type { Instant } from '../../time.ts'
 
 /**
  * A GET request. `path` is a template such as `/nodes/{node}/disks/zfs/{name}`. `params` provides both the values for
@@ -18,7 +18,7 @@ export type ReadResponse = Result<{ value: unknown }, CodedFailure<ApiFailure>>
 
 /** The steps of a reading. The generator only describes requests; the engine sends them one at a time. */
 export type ReadSteps<T> = Generator<
-  (ReadRequest & { readonly mayFail?: true }) | CodedFailure<ApiFailure>,
+  (ReadRequest & { readonly isOptional?: true }) | CodedFailure<ApiFailure>,
   T,
   ReadResponse
 >
@@ -31,7 +31,7 @@ export function* get(path: string, params?: ReadRequest['params']): ReadSteps<un
 
 /** Like `get`, but returns a failure to the caller. A request that hangs still ends the whole reading. */
 export function* tryGet(path: string, params?: ReadRequest['params']): ReadSteps<ReadResponse> {
-  return yield { path, params, mayFail: true }
+  return yield { path, params, isOptional: true }
 }
 
 /** Ends the reading with a failure that `tryGet` returned. */
@@ -46,10 +46,10 @@ export const NOT_APPLICABLE = Symbol('not applicable')
 export type ReadContext<T> = {
   /** The node being read. It is empty unless the reading is polled per node. */
   readonly node: string
-  readonly now: At
+  readonly now: Instant
   /** The cluster being read, or all clusters if the source is a Backup Server. */
   readonly clusters: readonly ClusterModel[]
-  readonly server?: ServerIdentity
+  readonly server?: BackupServerIdentity
   /** The last value of this reading for this node, however old it is. */
   readonly previous?: T
   /** Returns the value of a journal reading for this node. */
@@ -63,7 +63,7 @@ export type Reading<T = unknown> = {
   /** A noun phrase that completes the message "Cannot read ...", such as `the ZFS pools`. */
   readonly what: string
   /** Whether the reading is polled for each online node, or once for the cluster or server. */
-  readonly per: 'node' | 'source'
+  readonly scope: 'node' | 'source'
   readonly everyMs: number
   /** The age after which the value counts as unknown. The default is twice the interval plus five minutes. */
   readonly maxAgeMs?: number
@@ -87,7 +87,7 @@ export type Reading<T = unknown> = {
 }
 
 /** Reports whether a request may still be running on the node. pveproxy gives up on pvedaemon after 30 seconds. */
-export function hasHung(code: ApiFailure): boolean {
+export function mayStillBeRunning(code: ApiFailure): boolean {
   return code === 'timeout' || code === 'peer-unreachable'
 }
 
@@ -100,14 +100,14 @@ export function* runReading<T>(
   try {
     const steps = reading.read(context)
     let step = steps.next()
-    let sent = 0
+    let requestCount = 0
     while (!step.done) {
       const request = step.value
-      if (!('ok' in request)) sent += 1
+      if (!('ok' in request)) requestCount += 1
       const response = 'ok' in request ? request : yield { path: request.path, params: request.params }
-      if (!response.ok && ('ok' in request || request.mayFail !== true || endsReading(response.code))) {
+      if (!response.ok && ('ok' in request || request.isOptional !== true || isFatalForReading(response.code))) {
         // Only the first request shows whether the feature exists.
-        return sent === 1 && response.code === 'not-supported' ? { ok: true, value: NOT_APPLICABLE } : response
+        return requestCount === 1 && response.code === 'not-supported' ? { ok: true, value: NOT_APPLICABLE } : response
       }
       step = steps.next(response)
     }
@@ -118,20 +118,24 @@ export function* runReading<T>(
   }
 }
 
-function endsReading(code: ApiFailure): boolean {
-  return hasHung(code) || code === 'aborted'
+function isFatalForReading(code: ApiFailure): boolean {
+  return mayStillBeRunning(code) || code === 'aborted'
 }
 
 /** The current state of one reading of one node. */
 export type ReadingState<T> =
-  | { readonly state: 'known'; readonly value: T; readonly at: At }
+  | { readonly state: 'known'; readonly value: T; readonly at: Instant }
   | { readonly state: 'not-applicable' }
   /** `error` is undefined before the first attempt and while the node is offline. */
-  | { readonly state: 'unknown'; readonly last?: { readonly value: T; readonly at: At }; readonly error?: ReadError }
+  | {
+      readonly state: 'unknown'
+      readonly last?: { readonly value: T; readonly at: Instant }
+      readonly error?: ReadError
+    }
 
 /** The last value and the last error of one reading for one node. */
 export type ReadingRecord = {
-  readonly last?: { readonly value: unknown; readonly at: At }
+  readonly last?: { readonly value: unknown; readonly at: Instant }
   readonly error?: ReadError
 }
 
@@ -147,25 +151,29 @@ export function maxReadingAgeMs({ maxAgeMs, everyMs }: Reading): number {
 export type JournalReading<T = unknown> = {
   readonly name: string
   /** Only lines that match this pattern are parsed. The pattern must not have the `g` flag. */
-  readonly matches: RegExp
+  readonly linePattern: RegExp
   /**
    * Returns the value updated with one more line. The value must not grow without bound. `now` is when the line was
    * received.
    */
-  update(before: T | undefined, line: JournalLine, context: { readonly node: string; readonly now: At }): T | undefined
+  update(
+    before: T | undefined,
+    line: JournalLine,
+    context: { readonly node: string; readonly now: Instant },
+  ): T | undefined
 }
 
 /** Passes new journal lines of a node to the readings, and stores their values by `readingKey`. */
-export function followJournal(
+export function applyJournalLines(
   values: Map<string, unknown>,
   readings: readonly JournalReading[],
   lines: readonly string[],
-  context: { readonly node: string; readonly now: At },
+  context: { readonly node: string; readonly now: Instant },
 ): void {
   for (const reading of readings) {
     const key = readingKey(reading, context.node)
     for (const text of lines) {
-      const line = reading.matches.test(text) ? parseLine(text) : undefined
+      const line = reading.linePattern.test(text) ? parseJournalLine(text) : undefined
       if (line !== undefined) values.set(key, reading.update(values.get(key), line, context))
     }
   }

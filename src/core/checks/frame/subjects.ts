@@ -1,7 +1,7 @@
 import type { Labels } from '../../alert-catalog/types.ts'
-import { guestTitle } from '../../cluster/guest-duty.ts'
+import { formatGuestName } from '../../cluster/guest-state.ts'
 import type { ClusterModel, GuestModel, NodeModel } from '../../cluster/model-types.ts'
-import { list } from '../../phrase.ts'
+import { formatList } from '../../format.ts'
 import type { CheckAlert, ClusterContext, Finding, Sample } from './check.ts'
 
 /** Reports whether a node with quorum has recently reported the state of the cluster. */
@@ -23,10 +23,10 @@ export function isGuestListFresh({ model }: ClusterContext): boolean {
 /** Builds the function that describes how a guest alert ended. `describe` is called only if the guest still exists. */
 export function guestResolutionMessage(
   describe: (name: string, guest: GuestModel) => string,
-): CheckAlert['resolution'] {
+): CheckAlert['describeResolution'] {
   return (id, context) => {
     const guest = findGuestById(context.model, id)
-    if (guest !== undefined) return describe(guestTitle(guest), guest)
+    if (guest !== undefined) return describe(formatGuestName(guest), guest)
     return isGuestListFresh(context)
       ? `Guest ${id} was removed.`
       : `The problem with guest ${id} is no longer reported.`
@@ -39,17 +39,20 @@ export function guestResolutionMessage(
  */
 export function nodeResolutionMessage(
   describe: (node: NodeModel, context: ClusterContext) => string,
-): CheckAlert['resolution'] {
+): CheckAlert['describeResolution'] {
   return (name, context) => {
-    const node = context.model.nodes.find((each) => each.name === name)
+    const node = context.model.nodes.find((candidate) => candidate.name === name)
     return node?.nodeId === undefined ? `${name} was removed from the cluster.` : describe(node, context)
   }
 }
 
 /** Returns a finding for each node for which the callback returns a description. */
-export function findingsPerNode(nodes: readonly NodeModel[], say: (node: NodeModel) => string | undefined): Finding[] {
+export function findingsPerNode(
+  nodes: readonly NodeModel[],
+  describe: (node: NodeModel) => string | undefined,
+): Finding[] {
   return nodes.flatMap((node) => {
-    const sentence = say(node)
+    const sentence = describe(node)
     return sentence === undefined ? [] : [{ subject: node.name, sentence }]
   })
 }
@@ -60,7 +63,7 @@ export const findNodeByName = ({ nodes }: ClusterModel, name: string) => nodes.f
  * Builds an `isKnown` function that returns true if a node has recently reported the given field, or has been removed
  * from the cluster.
  */
-export function isFieldFresh(field: 'updates' | 'certificates'): NonNullable<CheckAlert['isKnown']> {
+export function requireFreshField(field: 'updates' | 'certificates'): NonNullable<CheckAlert['isKnown']> {
   return ({ model }, subject) => {
     const node = findNodeByName(model, subject)
     return node === undefined ? model.trusted : node[field]?.fresh === true
@@ -68,7 +71,7 @@ export function isFieldFresh(field: 'updates' | 'certificates'): NonNullable<Che
 }
 
 /** Returns a sample for each item whose value is known. A boolean becomes 0 or 1. */
-export function samplesOf<T>(
+export function buildMetricSamples<T>(
   items: readonly T[],
   sample: (item: T) => readonly [labels: Labels, value: number | boolean | undefined],
 ): Sample[] {
@@ -80,10 +83,10 @@ export function samplesOf<T>(
   return samples
 }
 
-const MAX_NAMED = 6
+const MAX_LISTED_NAMES = 6
 
 /** Joins names as `a, b and c`, or as `a, b, c, d, e and 3 more` if there are many. */
-export function shortList(names: readonly string[]): string {
-  if (names.length <= MAX_NAMED) return list(names)
-  return list([...names.slice(0, MAX_NAMED - 1), `${names.length - MAX_NAMED + 1} more`])
+export function formatTruncatedList(names: readonly string[]): string {
+  if (names.length <= MAX_LISTED_NAMES) return formatList(names)
+  return formatList([...names.slice(0, MAX_LISTED_NAMES - 1), `${names.length - MAX_LISTED_NAMES + 1} more`])
 }

@@ -9,7 +9,7 @@ export type Threshold = {
   readonly unit: 'percent' | 'count' | 'duration'
   readonly default: number
   /** The selectors that an override of this threshold may use. */
-  readonly per: readonly (keyof ThresholdTarget)[]
+  readonly scope: readonly (keyof ThresholdTarget)[]
   /** The description of the threshold in the configuration reference. */
   readonly describe: string
 }
@@ -40,7 +40,7 @@ export function thresholdValue(
     const value = override.thresholds[threshold.key]
     if (value === undefined) continue
     const selectors = SELECTOR_WEIGHTS.filter(([key]) => override[key] !== undefined)
-    const weight = selectors.reduce((sum, [, each]) => sum + each, 0)
+    const weight = selectors.reduce((sum, [, selectorWeight]) => sum + selectorWeight, 0)
     if (weight >= best.weight && selectors.every(([key]) => override[key] === target[key])) best = { weight, value }
   }
   return best.value

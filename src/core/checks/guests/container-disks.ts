@@ -1,19 +1,19 @@
-import { guestTitle, isSilenced, shouldRun } from '../../cluster/guest-duty.ts'
+import { formatGuestName, isSilenced, shouldRun } from '../../cluster/guest-state.ts'
 import type { GuestModel } from '../../cluster/model-types.ts'
 import { type Check, type CheckAlert, MINUTE } from '../frame/check.ts'
-import { findGuestById, guestResolutionMessage, isGuestListFresh, samplesOf } from '../frame/subjects.ts'
+import { buildMetricSamples, findGuestById, guestResolutionMessage, isGuestListFresh } from '../frame/subjects.ts'
 import type { Threshold } from '../frame/thresholds.ts'
 
 const CONTAINER_DISK_FULL: Threshold = {
   key: 'containerDiskFull',
   unit: 'percent',
   default: 90,
-  per: ['node', 'guest'],
+  scope: ['node', 'guest'],
   describe: "How full a container's root disk may be before PveGuestDiskFull fires.",
 }
 
 /** Proxmox reports the usage only for the root disk of a running container. */
-function diskRatio({ type, running, row }: GuestModel): number | undefined {
+function diskUsageRatio({ type, running, row }: GuestModel): number | undefined {
   return type === 'lxc' && running === true && row.diskMaxBytes > 0 ? row.diskBytes / row.diskMaxBytes : undefined
 }
 
@@ -24,24 +24,24 @@ const diskFull: CheckAlert = {
   firstStep: 'Delete files in the container, or enlarge its disk with pct resize.',
   forMs: 10 * MINUTE,
   keepFiringMs: 5 * MINUTE,
-  summary: (what) => `The disk of container ${what} is nearly full`,
+  summary: (subjectName) => `The disk of container ${subjectName} is nearly full`,
   failing: (context) =>
     context.model.guests.flatMap((guest) => {
-      const ratio = diskRatio(guest)
+      const ratio = diskUsageRatio(guest)
       if (ratio === undefined || isSilenced(guest)) return []
       if (ratio * 100 <= context.threshold(CONTAINER_DISK_FULL, { node: guest.node, guest: guest.vmid })) return []
-      const sentence = `The root disk of ${guestTitle(guest)} on ${guest.node} is ${Math.floor(ratio * 100)} % full.`
+      const sentence = `The root disk of ${formatGuestName(guest)} on ${guest.node} is ${Math.floor(ratio * 100)} % full.`
       return [{ subject: guest.id, sentence }]
     }),
   isKnown(context, subject) {
     if (!isGuestListFresh(context)) return false
     const guest = findGuestById(context.model, subject)
-    if (guest === undefined || isSilenced(guest) || diskRatio(guest) !== undefined) return true
+    if (guest === undefined || isSilenced(guest) || diskUsageRatio(guest) !== undefined) return true
     return guest.running === false && shouldRun(guest) === false
   },
-  resolution: guestResolutionMessage((name, guest) => {
+  describeResolution: guestResolutionMessage((name, guest) => {
     if (isSilenced(guest)) return `Alerts for ${name} are now silenced by a tag.`
-    const ratio = diskRatio(guest)
+    const ratio = diskUsageRatio(guest)
     return ratio === undefined
       ? `${name} is stopped and not expected to run, so its disk is no longer checked.`
       : `The root disk of ${name} is now ${Math.floor(ratio * 100)} % full.`
@@ -60,7 +60,7 @@ export const containerDisks: Check = {
     proxmox_watchdog_cluster_container_disk_used_ratio: {
       help: "How full a running container's root disk is, from 0 to 1.",
       labels: ['guest'],
-      samples: ({ model }) => samplesOf(model.guests, (guest) => [{ guest: guest.id }, diskRatio(guest)]),
+      samples: ({ model }) => buildMetricSamples(model.guests, (guest) => [{ guest: guest.id }, diskUsageRatio(guest)]),
     },
   },
 }

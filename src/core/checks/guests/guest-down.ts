@@ -1,8 +1,8 @@
 import { waitsForFirstStart } from '../../cluster/boots.ts'
-import { guestTitle, isManagedByHa, isSilenced, shouldRun } from '../../cluster/guest-duty.ts'
+import { formatGuestName, isManagedByHa, isSilenced, shouldRun } from '../../cluster/guest-state.ts'
 import type { GuestModel } from '../../cluster/model-types.ts'
 import { type Check, type CheckAlert, type ClusterContext, type Finding, HOUR, MINUTE } from '../frame/check.ts'
-import { findGuestById, guestResolutionMessage, isGuestListFresh, samplesOf } from '../frame/subjects.ts'
+import { buildMetricSamples, findGuestById, guestResolutionMessage, isGuestListFresh } from '../frame/subjects.ts'
 
 const guestDown: CheckAlert = {
   severity: 'critical',
@@ -39,7 +39,7 @@ const guestDown: CheckAlert = {
     description:
       '{{ $labels.name }} on {{ $labels.node }} has been stopped for 5 minutes, but should be running. Tag it no-alert or maintenance to silence this alert.',
   },
-  summary: (what) => `${what} is down but should be running`,
+  summary: (subjectName) => `${subjectName} is down but should be running`,
   failing: (context) =>
     context.model.guests
       .filter((guest) => guest.running === false && shouldRun(guest) === true && !isSilenced(guest))
@@ -61,7 +61,7 @@ const guestDown: CheckAlert = {
       (shouldRun(guest) === false || isHibernated(guest) || isAwaitingFirstStart(guest, context))
     )
   },
-  resolution: guestResolutionMessage((name, guest) => {
+  describeResolution: guestResolutionMessage((name, guest) => {
     if (guest.running === true) return `${name} is running again.`
     if (isSilenced(guest)) return `Alerts for ${name} are now silenced by a tag.`
     return isHibernated(guest) ? `${name} is hibernated.` : `${name} is no longer expected to run.`
@@ -82,11 +82,11 @@ function isAwaitingFirstStart(guest: GuestModel, { boots }: ClusterContext): boo
 }
 
 function describeStoppedGuest(guest: GuestModel, context: ClusterContext): string {
-  const why = isManagedByHa(guest) ? 'HA should keep it running' : 'it is set to start at boot'
-  const locked = guest.lock === undefined ? '' : ` It is locked (${guest.lock}).`
+  const reason = isManagedByHa(guest) ? 'HA should keep it running' : 'it is set to start at boot'
+  const lockText = guest.lock === undefined ? '' : ` It is locked (${guest.lock}).`
   const wasKilled = context.open('PveGuestOomKilled').some(({ subject }) => subject === guest.id)
   const cause = wasKilled ? ' It was killed by the OOM killer because memory ran out.' : ''
-  return `${guestTitle(guest)} is stopped on ${guest.node}, although ${why}.${cause}${locked}`
+  return `${formatGuestName(guest)} is stopped on ${guest.node}, although ${reason}.${cause}${lockText}`
 }
 
 /**
@@ -95,10 +95,10 @@ function describeStoppedGuest(guest: GuestModel, context: ClusterContext): strin
  */
 function suppressionReason(
   { node, task, ha }: GuestModel,
-  { model, boots, stops, clues }: ClusterContext,
+  { model, boots, stops, evidence }: ClusterContext,
 ): string | undefined {
   if (task !== undefined) return `A ${task.type} task is running on it.`
-  if (clues.nodesExpectedDown?.includes(node) === true)
+  if (evidence.nodesExpectedDown?.includes(node) === true)
     return `${node} is in maintenance or was switched off on purpose.`
   if (model.nodes.some(({ name, inMaintenance }) => name === node && inMaintenance)) return `${node} is in maintenance.`
   if (stops[node] !== undefined) return `${node} is shutting down.`
@@ -127,16 +127,16 @@ const maintenanceTagStale: CheckAlert = {
     description:
       'While the tag is set, you will not be alerted if {{ $labels.name }} goes down. Remove the tag when you are done.',
   },
-  summary: (what) => `${what} has been tagged maintenance for a day`,
+  summary: (subjectName) => `${subjectName} has been tagged maintenance for a day`,
   failing: (context) =>
     (isGuestListFresh(context) ? context.model.guests : [])
       .filter(({ tags, template }) => tags.includes('maintenance') && !template)
       .map((guest) => ({
         subject: guest.id,
-        sentence: `${guestTitle(guest)} still has the maintenance tag, so you will not be alerted if it goes down.`,
+        sentence: `${formatGuestName(guest)} still has the maintenance tag, so you will not be alerted if it goes down.`,
       })),
   isKnown: isGuestListFresh,
-  resolution: guestResolutionMessage((name, { template }) =>
+  describeResolution: guestResolutionMessage((name, { template }) =>
     template ? `${name} is now a template.` : `${name} no longer has the maintenance tag.`,
   ),
 }
@@ -151,11 +151,11 @@ export const guestsRunning: Check = {
   // state.
   unwatched(context) {
     const { guests, nodes } = context.model
-    const unknown = new Set(
+    const nodesWithUnknownGuests = new Set(
       guests.flatMap(({ running, template, node }) => (running === undefined && !template ? [node] : [])),
     )
     return (isGuestListFresh(context) ? nodes : [])
-      .filter(({ name, online }) => online === true && unknown.has(name))
+      .filter(({ name, online }) => online === true && nodesWithUnknownGuests.has(name))
       .map(({ name }) => ({
         node: name,
         what: 'the guests',
@@ -167,7 +167,7 @@ export const guestsRunning: Check = {
       help: 'Whether the guest is running; absent if unknown, for example because its node is offline.',
       labels: ['guest', 'name', 'node'],
       samples: ({ model }) =>
-        samplesOf(model.guests, ({ id, name, node, running, frozen, template }) => [
+        buildMetricSamples(model.guests, ({ id, name, node, running, frozen, template }) => [
           { guest: id, name, node },
           template ? undefined : running && frozen === undefined,
         ]),

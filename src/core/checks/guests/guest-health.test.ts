@@ -1,7 +1,7 @@
 import { describe, expect, test } from 'vitest'
-import { ago, config, guest, NOW_S, type TestClusterSpec, task } from '../../cluster/testing/lab.ts'
+import { ago, buildGuestConfig, guest, NOW_S, type TestClusterSpec, task } from '../../cluster/testing/lab.ts'
 import type { GuestRow } from '../../cluster/types.ts'
-import { judge, type Scene } from '../testing/scene.ts'
+import { type CheckScenario, evaluateCheck } from '../testing/scenario.ts'
 import { containerDisks } from './container-disks.ts'
 import { guestsRunning } from './guest-down.ts'
 import { frozenGuests } from './guest-frozen.ts'
@@ -9,7 +9,7 @@ import { oomKills } from './oom-kills.ts'
 
 const clusterWith = (row: Partial<GuestRow>, more: TestClusterSpec = {}): TestClusterSpec => {
   const one = guest(100, 'pve1', row)
-  return { guests: [one], configs: { [one.id]: config({ storages: ['nas'] }) }, ...more }
+  return { guests: [one], configs: { [one.id]: buildGuestConfig({ storages: ['nas'] }) }, ...more }
 }
 const openAlert = (name: string, id = 'qemu/100') => [{ name, subject: `home/${id}`, firing: true, since: ago(900) }]
 const PVE1_OFFLINE = { pve1: { noReply: true }, pve2: { sees: ['pve2', 'pve3'] }, pve3: { sees: ['pve2', 'pve3'] } }
@@ -17,7 +17,7 @@ const PVE1_OFFLINE = { pve1: { noReply: true }, pve2: { sees: ['pve2', 'pve3'] }
 describe('frozen guests', () => {
   const FROZEN = ['PveGuestFrozen home/qemu/100']
   const failing = (row: Partial<GuestRow>, more?: TestClusterSpec) =>
-    judge(frozenGuests, { cluster: clusterWith(row, more) }).failing
+    evaluateCheck(frozenGuests, { cluster: clusterWith(row, more) }).failing
   const ended = (type: string, agoS: number) =>
     task(type, 'pve1', '100', { startS: NOW_S - agoS, endS: NOW_S - agoS, status: 'OK' })
 
@@ -48,8 +48,8 @@ describe('frozen guests', () => {
   test('a pause by a person explains a paused VM for an hour, or as long as an override allows', () => {
     const cluster = clusterWith({ status: 'paused', uptimeS: 90_000 }, { tasks: [ended('qmpause', 3_700)] })
     const settings = { overrides: [{ guest: 100, thresholds: { guestPaused: 7_200_000 } }] }
-    expect(judge(frozenGuests, { cluster }).observations[0]?.sentence).toContain('was paused by root@pam')
-    expect(judge(frozenGuests, { cluster, settings }).failing).toEqual([])
+    expect(evaluateCheck(frozenGuests, { cluster }).observations[0]?.sentence).toContain('was paused by root@pam')
+    expect(evaluateCheck(frozenGuests, { cluster, settings }).failing).toEqual([])
   })
 
   test('an open console neither explains a paused VM nor hides the task that does', () => {
@@ -65,17 +65,17 @@ describe('frozen guests', () => {
 
   test('the alert about an I/O error names the storage and the command, and the VM does not count as running', () => {
     const cluster = clusterWith({ status: 'io-error' })
-    expect(judge(frozenGuests, { cluster }).observations[0]?.sentence).toMatch(
+    expect(evaluateCheck(frozenGuests, { cluster }).observations[0]?.sentence).toMatch(
       /storage nas is working again, run qm resume 100\.$/,
     )
-    expect(judge(guestsRunning, { cluster }).samples.proxmox_watchdog_cluster_guest_running).toMatchObject([
+    expect(evaluateCheck(guestsRunning, { cluster }).samples.proxmox_watchdog_cluster_guest_running).toMatchObject([
       { value: 0 },
     ])
   })
 
   test('the alert about a frozen VM ends when it runs, but not when its state becomes unknown', () => {
     const resolved = (cluster: TestClusterSpec) =>
-      judge(frozenGuests, { cluster, open: openAlert('PveGuestFrozen') }).resolved
+      evaluateCheck(frozenGuests, { cluster, open: openAlert('PveGuestFrozen') }).resolved
     expect(resolved(clusterWith({}))).toEqual(FROZEN)
     expect(resolved(clusterWith({ status: 'unknown' }))).toEqual([])
     expect(resolved(clusterWith({}, { specs: PVE1_OFFLINE }))).toEqual([])
@@ -88,7 +88,8 @@ describe('OOM kills', () => {
       `Feb 27 11:28:46 pve1 ${sender}: oom-kill:constraint=CONSTRAINT_NONE,${scope},task_memcg=${group},task=kvm,pid=7`,
     ],
   })
-  const judged = (row: Partial<GuestRow>, scene: Scene) => judge(oomKills, { cluster: clusterWith(row), ...scene })
+  const judged = (row: Partial<GuestRow>, scene: CheckScenario) =>
+    evaluateCheck(oomKills, { cluster: clusterWith(row), ...scene })
 
   test('a killed VM is reported with the cause, even if HA has already restarted it', () => {
     expect(judged({ uptimeS: 5 }, { journal: kill('/qemu.slice/100.scope') }).observations).toMatchObject([
@@ -117,7 +118,9 @@ describe('OOM kills', () => {
   test('a container that a person stops after it lost a process does not count as killed', () => {
     const tasks = [task('vzshutdown', 'pve1', '100', { startS: NOW_S - 9, endS: NOW_S - 2, status: 'OK' })]
     const cluster = clusterWith({ type: 'lxc', status: 'stopped' }, { tasks })
-    expect(judge(oomKills, { cluster, journal: kill('/lxc/100/ns/system.slice/php.service') }).failing).toEqual([])
+    expect(evaluateCheck(oomKills, { cluster, journal: kill('/lxc/100/ns/system.slice/php.service') }).failing).toEqual(
+      [],
+    )
   })
 
   test('the alert about a kill survives a restart, and ends when the guest has run for ten minutes', () => {
@@ -127,9 +130,9 @@ describe('OOM kills', () => {
 
   test('the alert about the stopped guest names the OOM killer', () => {
     const cluster = clusterWith({ status: 'stopped', haState: 'started' })
-    expect(judge(guestsRunning, { cluster, open: openAlert('PveGuestOomKilled') }).observations[0]?.sentence).toMatch(
-      /OOM killer/,
-    )
+    expect(
+      evaluateCheck(guestsRunning, { cluster, open: openAlert('PveGuestOomKilled') }).observations[0]?.sentence,
+    ).toMatch(/OOM killer/)
   })
 })
 
@@ -139,15 +142,15 @@ describe('disks of containers', () => {
   test('a container over the threshold is reported, unless an override for it allows that', () => {
     const cluster = clusterWith(FULL)
     const allowing = (vmid: number) => ({ overrides: [{ guest: vmid, thresholds: { containerDiskFull: 97 } }] })
-    expect(judge(containerDisks, { cluster, settings: allowing(101) }).failing).toEqual([
+    expect(evaluateCheck(containerDisks, { cluster, settings: allowing(101) }).failing).toEqual([
       'PveGuestDiskFull home/lxc/100',
     ])
-    expect(judge(containerDisks, { cluster, settings: allowing(100) }).failing).toEqual([])
+    expect(evaluateCheck(containerDisks, { cluster, settings: allowing(100) }).failing).toEqual([])
   })
 
   test('the alert about a full disk does not end because the container has stopped and reports no usage', () => {
     const resolved = (row: Partial<GuestRow>) =>
-      judge(containerDisks, {
+      evaluateCheck(containerDisks, {
         cluster: clusterWith({ ...FULL, ...row }),
         open: openAlert('PveGuestDiskFull', 'lxc/100'),
       }).resolved

@@ -1,4 +1,4 @@
-import { guestTitle } from '../../cluster/guest-duty.ts'
+import { formatGuestName } from '../../cluster/guest-state.ts'
 import { type Check, type CheckAlert, HOUR, MINUTE } from '../frame/check.ts'
 import { guestResolutionMessage, isGuestListFresh } from '../frame/subjects.ts'
 
@@ -20,19 +20,19 @@ const stuckLock: CheckAlert = {
     summary: '{{ $labels.id }} has been locked for three hours',
     description: '{{ $labels.id }} is locked ({{ $labels.state }}). If no task is running on it, the lock is stale.',
   },
-  summary: (what) => `${what} is locked with no task running`,
+  summary: (subjectName) => `${subjectName} is locked with no task running`,
   failing: (context) =>
     (isGuestListFresh(context) && context.model.sections.tasks?.fresh === true ? context.model.guests : [])
       .filter(({ lock }) => lock !== undefined && !LOCKS_WITHOUT_TASK.has(lock))
       .map((guest) => ({
         subject: guest.id,
-        sentence: `${guestTitle(guest)} on ${guest.node} is locked (${guest.lock}), but no task is running on it. If nothing else is using it, run ${guest.type === 'lxc' ? 'pct' : 'qm'} unlock ${guest.vmid}.`,
+        sentence: `${formatGuestName(guest)} on ${guest.node} is locked (${guest.lock}), but no task is running on it. If nothing else is using it, run ${guest.type === 'lxc' ? 'pct' : 'qm'} unlock ${guest.vmid}.`,
         // A running task only suppresses the finding, because a later task such as the nightly backup does not remove a
         // stale lock.
         suppressedBy: guest.task && `A ${guest.task.type} task is running on it.`,
       })),
   isKnown: (context) => isGuestListFresh(context) && context.model.sections.tasks?.fresh === true,
-  resolution: guestResolutionMessage(
+  describeResolution: guestResolutionMessage(
     (name, { lock }) => `${name} is ${lock === undefined ? 'no longer locked' : 'hibernated'}.`,
   ),
 }

@@ -1,20 +1,20 @@
-import { guestTitle, isSilenced, shouldRun } from '../../cluster/guest-duty.ts'
+import { formatGuestName, isSilenced, shouldRun } from '../../cluster/guest-state.ts'
 import type { GuestModel } from '../../cluster/model-types.ts'
 import { isTaskForGuest } from '../../cluster/tasks.ts'
-import { type At, elapsedMs } from '../../time.ts'
+import { elapsedMs, type Instant } from '../../time.ts'
 import { type Check, type CheckAlert, type ClusterContext, DAY, type Finding, MINUTE } from '../frame/check.ts'
 import type { JournalReading } from '../frame/reading.ts'
-import { findGuestById, guestResolutionMessage, isGuestListFresh, samplesOf } from '../frame/subjects.ts'
-import { endsWhen } from '../nodes/lasting-faults.ts'
+import { buildMetricSamples, findGuestById, guestResolutionMessage, isGuestListFresh } from '../frame/subjects.ts'
+import { keepFiringUntil } from '../nodes/persistent-faults.ts'
 
-type Kill = {
+type OomKill = {
   /** The guest's ID, such as `qemu/100`. */
   readonly guest: string
   /** Whether the whole node ran out of memory, rather than the guest reaching its own limit. */
   readonly isGlobal: boolean
   /** False if the victim was a process whose container may keep running without it. */
   readonly isFatal: boolean
-  readonly at: At
+  readonly at: Instant
   readonly loggedMs: number
 }
 
@@ -24,7 +24,7 @@ const STOP_TASKS = new Set(['vzstop', 'vzshutdown', 'vzreboot'])
  * A kill can raise an alert only for this long after it was seen. After that, the state of the guest determines when
  * the alert resolves.
  */
-const NEW_KILL_MS = 5 * MINUTE
+const RECENT_KILL_WINDOW_MS = 5 * MINUTE
 /** A guest counts as recovered once it has run for this long, so that a quick restart by HA does not hide the kill. */
 const RECOVERED_AFTER_S = 600
 
@@ -32,13 +32,14 @@ const RECOVERED_AFTER_S = 600
  * Matches the control group of the killed process (Linux, mm/oom_kill.c). `oom_memcg` is not used because it names the
  * group that reached its limit.
  */
-const VICTIM = /task_memcg=\/(?:qemu\.slice\/(\d+)\.scope|lxc\/(\d+)([^,]*))/
+const VICTIM_CGROUP_PATTERN = /task_memcg=\/(?:qemu\.slice\/(\d+)\.scope|lxc\/(\d+)([^,]*))/
 
-const kills: JournalReading<readonly Kill[]> = {
+const oomKillsReading: JournalReading<readonly OomKill[]> = {
   name: 'oom-kills',
-  matches: /oom-kill:/,
+  linePattern: /oom-kill:/,
   update(before = [], { identifier, pid, message, timeMs }, { now }) {
-    const [, vm, container, group = ''] = (identifier === 'kernel' && pid === undefined && VICTIM.exec(message)) || []
+    const [, vm, container, group = ''] =
+      (identifier === 'kernel' && pid === undefined && VICTIM_CGROUP_PATTERN.exec(message)) || []
     if (vm === undefined && container === undefined) return before
     const guest = vm === undefined ? `lxc/${container}` : `qemu/${vm}`
     if (before.some((kill) => kill.guest === guest && kill.loggedMs === timeMs)) return before
@@ -46,25 +47,25 @@ const kills: JournalReading<readonly Kill[]> = {
     const kill = { guest, isGlobal: message.includes('global_oom'), isFatal, at: now, loggedMs: timeMs }
     // Replace the guest's earlier entries, so that a container with frequent kills does not push other guests off the
     // list.
-    return [...before.filter((each) => each.guest !== guest || (each.isFatal && !isFatal)), kill].slice(-MAX_KILLS)
+    return [...before.filter((entry) => entry.guest !== guest || (entry.isFatal && !isFatal)), kill].slice(-MAX_KILLS)
   },
 }
 
-function killsOf(context: ClusterContext): (Kill & { readonly node: string })[] {
+function listOomKills(context: ClusterContext): (OomKill & { readonly node: string })[] {
   return context.model.nodes.flatMap(({ name }) =>
-    (context.journal(kills, name) ?? []).map((kill) => ({ ...kill, node: name })),
+    (context.journal(oomKillsReading, name) ?? []).map((kill) => ({ ...kill, node: name })),
   )
 }
 
-function newKills(context: ClusterContext): Finding[] {
+function findRecentKills(context: ClusterContext): Finding[] {
   const findings = new Map<string, Finding>()
-  for (const { guest: id, node, isGlobal, isFatal, at } of killsOf(context)) {
-    const guest = elapsedMs(at, context.now) < NEW_KILL_MS ? findGuestById(context.model, id) : undefined
+  for (const { guest: id, node, isGlobal, isFatal, at } of listOomKills(context)) {
+    const guest = elapsedMs(at, context.now) < RECENT_KILL_WINDOW_MS ? findGuestById(context.model, id) : undefined
     if (guest === undefined || isSilenced(guest) || !(isFatal || hasStoppedUnexpectedly(guest, context))) continue
     const cause = isGlobal ? `${node} ran out of memory` : 'it reached its own memory limit'
     findings.set(id, {
       subject: id,
-      sentence: `The OOM killer on ${node} killed ${guestTitle(guest)} because ${cause}.`,
+      sentence: `The OOM killer on ${node} killed ${formatGuestName(guest)} because ${cause}.`,
     })
   }
   return [...findings.values()]
@@ -74,8 +75,10 @@ function newKills(context: ClusterContext): Finding[] {
 function hasStoppedUnexpectedly({ running, task, vmid }: GuestModel, { model, now }: ClusterContext): boolean {
   if (running !== false || task !== undefined) return false
   return !model.tasks.some(
-    (each) =>
-      isTaskForGuest(each, vmid) && STOP_TASKS.has(each.type) && now.wallMs - (each.endS ?? 0) * 1000 < NEW_KILL_MS,
+    (candidate) =>
+      isTaskForGuest(candidate, vmid) &&
+      STOP_TASKS.has(candidate.type) &&
+      now.wallMs - (candidate.endS ?? 0) * 1000 < RECENT_KILL_WINDOW_MS,
   )
 }
 
@@ -87,16 +90,16 @@ const oomKilled: CheckAlert = {
   firstStep: 'Check that the node has enough memory for its guests and the ZFS cache, then start the guest.',
   forMs: 0,
   keepFiringMs: 0,
-  summary: (what) => `${what} was killed because memory ran out`,
-  failing: newKills,
-  isKnown: endsWhen('PveGuestOomKilled', (context, { subject, since }) => {
+  summary: (subjectName) => `${subjectName} was killed because memory ran out`,
+  failing: findRecentKills,
+  isKnown: keepFiringUntil('PveGuestOomKilled', (context, { subject, since }) => {
     if (!isGuestListFresh(context)) return false
     const guest = findGuestById(context.model, subject)
     if (guest === undefined || isSilenced(guest)) return true
     if (guest.running === true) return guest.row.uptimeS >= RECOVERED_AFTER_S
     return guest.running === false && shouldRun(guest) === false && elapsedMs(since, context.now) > DAY
   }),
-  resolution: guestResolutionMessage((name, guest) => {
+  describeResolution: guestResolutionMessage((name, guest) => {
     if (isSilenced(guest)) return `Alerts for ${name} are now silenced by a tag.`
     return guest.running === true ? `${name} is running again.` : `${name} is still stopped, but not expected to run.`
   }),
@@ -107,15 +110,18 @@ export const oomKills: Check = {
   title: 'Out-of-memory kills',
   area: 'guests',
   sections: ['resources'],
-  journals: [kills],
+  journals: [oomKillsReading],
   alerts: { PveGuestOomKilled: oomKilled },
   metrics: {
     proxmox_watchdog_cluster_guest_oom_kill_timestamp_seconds: {
       help: 'Unix time at which the OOM killer last killed the guest or one of its processes; absent if this has not happened since the watchdog started.',
       labels: ['node', 'guest'],
       samples: (context) => {
-        const newest = new Map(killsOf(context).map((kill) => [`${kill.node}/${kill.guest}`, kill]))
-        return samplesOf([...newest.values()], ({ node, guest, at }) => [{ node, guest }, Math.floor(at.wallMs / 1000)])
+        const newest = new Map(listOomKills(context).map((kill) => [`${kill.node}/${kill.guest}`, kill]))
+        return buildMetricSamples([...newest.values()], ({ node, guest, at }) => [
+          { node, guest },
+          Math.floor(at.wallMs / 1000),
+        ])
       },
     },
   },

@@ -1,6 +1,6 @@
-import { guestTitle } from '../../cluster/guest-duty.ts'
+import { formatGuestName } from '../../cluster/guest-state.ts'
 import { guestsNotStartedAtBoot } from '../../cluster/missed-starts.ts'
-import { list } from '../../phrase.ts'
+import { formatList } from '../../format.ts'
 import { type Check, type CheckAlert, type Finding, MINUTE } from '../frame/check.ts'
 import { isGuestListFresh, nodeResolutionMessage } from '../frame/subjects.ts'
 
@@ -12,21 +12,21 @@ const guestNotStarted: CheckAlert = {
   forMs: MINUTE,
   keepFiringMs: 0,
   expectedInPowerFailure: true,
-  summary: (what) => `Guests did not start when ${what} booted`,
-  failing: ({ model, boots, clues }) =>
+  summary: (subjectName) => `Guests did not start when ${subjectName} booted`,
+  failing: ({ model, boots, evidence }) =>
     model.nodes.flatMap(({ name, inMaintenance }): Finding[] => {
       const boot = boots[name]
-      if (boot === undefined || !boot.caught || !boot.settled) return []
+      if (boot === undefined || !boot.isWatchedSinceBoot || !boot.settled) return []
       const missed = guestsNotStartedAtBoot(name, boot, model)
       if (missed.length === 0) return []
-      const names = missed.slice(0, 8).map(guestTitle)
-      const more = missed.length > 8 ? ` and ${missed.length - 8} more` : ''
-      const busy = inMaintenance || clues.nodesExpectedDown?.includes(name) === true
+      const names = missed.slice(0, 8).map(formatGuestName)
+      const overflowText = missed.length > 8 ? ` and ${missed.length - 8} more` : ''
+      const isInMaintenance = inMaintenance || evidence.nodesExpectedDown?.includes(name) === true
       return [
         {
           subject: name,
-          sentence: `${name} booted but did not start ${more === '' ? list(names) : names.join(', ')}${more}.`,
-          suppressedBy: busy ? `${name} is in maintenance.` : undefined,
+          sentence: `${name} booted but did not start ${overflowText === '' ? formatList(names) : names.join(', ')}${overflowText}.`,
+          suppressedBy: isInMaintenance ? `${name} is in maintenance.` : undefined,
         },
       ]
     }),
@@ -34,13 +34,13 @@ const guestNotStarted: CheckAlert = {
     const { model, boots } = context
     if (!isGuestListFresh(context)) return false
     if (!model.nodes.some(({ name }) => name === node)) return true
-    const onIt = model.guests.filter((guest) => guest.node === node && !guest.template)
+    const nodeGuests = model.guests.filter((guest) => guest.node === node && !guest.template)
     return (
       boots[node]?.settled === true &&
-      onIt.every(({ running, onboot }) => running !== undefined && onboot !== undefined)
+      nodeGuests.every(({ running, onboot }) => running !== undefined && onboot !== undefined)
     )
   },
-  resolution: nodeResolutionMessage(({ name }) => `No more guests on ${name} are waiting to start.`),
+  describeResolution: nodeResolutionMessage(({ name }) => `No more guests on ${name} are waiting to start.`),
 }
 
 export const bootStarts: Check = {

@@ -1,14 +1,14 @@
-import { count, list } from '../../phrase.ts'
+import { formatCount, formatList } from '../../format.ts'
 import { type Check, type CheckAlert, DAY, SECOND } from '../frame/check.ts'
-import { isFieldFresh, nodeResolutionMessage, samplesOf } from '../frame/subjects.ts'
+import { buildMetricSamples, nodeResolutionMessage, requireFreshField } from '../frame/subjects.ts'
 import type { Threshold } from '../frame/thresholds.ts'
 
 /** Proxmox checks daily and renews its own certificates when less than two weeks are left. */
-const CERTIFICATE_DAYS: Threshold = {
+const CERTIFICATE_DAYS_LEFT: Threshold = {
   key: 'certificateDaysLeft',
   unit: 'count',
   default: 12,
-  per: ['node'],
+  scope: ['node'],
   describe: 'Alert when a node certificate expires within this many days.',
 }
 
@@ -20,29 +20,29 @@ const certificateExpiring: CheckAlert = {
   firstStep: 'Renew the certificate with pvecm updatecerts or ACME.',
   forMs: 0,
   keepFiringMs: 0,
-  summary: (what) => `A certificate on ${what} expires soon`,
+  summary: (subjectName) => `A certificate on ${subjectName} expires soon`,
   failing: ({ model, threshold }) =>
     model.nodes.flatMap(({ name, certificates }) => {
       const nowS = model.at.wallMs / 1000
-      const days = threshold(CERTIFICATE_DAYS, { node: name })
-      const soon = (certificates?.fresh === true ? certificates.value : []).filter(
+      const days = threshold(CERTIFICATE_DAYS_LEFT, { node: name })
+      const expiring = (certificates?.fresh === true ? certificates.value : []).filter(
         ({ notAfterS }) => (notAfterS - nowS) * SECOND < days * DAY,
       )
-      if (soon.length === 0) return []
-      const files = soon.map(
+      if (expiring.length === 0) return []
+      const files = expiring.map(
         ({ file, notAfterS }) =>
-          `${file} ${notAfterS <= nowS ? 'has expired' : `expires within ${count(days, 'day')}`}`,
+          `${file} ${notAfterS <= nowS ? 'has expired' : `expires within ${formatCount(days, 'day')}`}`,
       )
       return [
         {
           subject: name,
-          sentence: `On ${name}, certificate ${list(files)}.`,
-          series: soon.map(({ file }) => ({ file })),
+          sentence: `On ${name}, certificate ${formatList(files)}.`,
+          series: expiring.map(({ file }) => ({ file })),
         },
       ]
     }),
-  isKnown: isFieldFresh('certificates'),
-  resolution: nodeResolutionMessage(({ name }) => `The certificates of ${name} are no longer about to expire.`),
+  isKnown: requireFreshField('certificates'),
+  describeResolution: nodeResolutionMessage(({ name }) => `The certificates of ${name} are no longer about to expire.`),
 }
 
 export const certificates: Check = {
@@ -58,9 +58,9 @@ export const certificates: Check = {
       samples: ({ model }) =>
         // The last known expiry is exported even if it is stale, because the certificate expires regardless.
         model.nodes.flatMap(({ name, certificates }) =>
-          samplesOf(certificates?.value ?? [], ({ file, notAfterS }) => [{ node: name, file }, notAfterS]),
+          buildMetricSamples(certificates?.value ?? [], ({ file, notAfterS }) => [{ node: name, file }, notAfterS]),
         ),
     },
   },
-  thresholds: [CERTIFICATE_DAYS],
+  thresholds: [CERTIFICATE_DAYS_LEFT],
 }

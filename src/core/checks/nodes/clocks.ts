@@ -1,6 +1,6 @@
-import { durationText } from '../../phrase.ts'
+import { formatDurationText } from '../../format.ts'
 import { type Check, type CheckAlert, MINUTE, SECOND } from '../frame/check.ts'
-import { findingsPerNode, findNodeByName, nodeResolutionMessage, samplesOf } from '../frame/subjects.ts'
+import { buildMetricSamples, findingsPerNode, findNodeByName, nodeResolutionMessage } from '../frame/subjects.ts'
 import type { Threshold } from '../frame/thresholds.ts'
 
 /** Nodes report their clocks in whole seconds, and requests take time, so a small skew cannot be measured. */
@@ -8,7 +8,7 @@ const CLOCK_SKEW: Threshold = {
   key: 'clockSkew',
   unit: 'duration',
   default: 3 * SECOND,
-  per: ['node'],
+  scope: ['node'],
   describe: 'How far a node’s clock may drift from the other nodes before PveTimeSkew fires.',
 }
 
@@ -19,17 +19,17 @@ const timeSkew: CheckAlert = {
   firstStep: 'Check the node’s time service (chrony).',
   forMs: 5 * MINUTE,
   keepFiringMs: 5 * MINUTE,
-  summary: (what) => `The clock on ${what} is out of sync`,
+  summary: (subjectName) => `The clock on ${subjectName} is out of sync`,
   failing({ model, threshold }) {
-    const reported = model.nodes.filter(({ clockOffsetS }) => clockOffsetS !== undefined)
-    if (reported.length < 2) return []
+    const reportingNodes = model.nodes.filter(({ clockOffsetS }) => clockOffsetS !== undefined)
+    if (reportingNodes.length < 2) return []
     // Include the watchdog's own clock (offset 0) in the median, so that it breaks the tie in a two-node cluster.
-    const middle = median([0, ...reported.map(({ clockOffsetS = 0 }) => clockOffsetS)])
-    return findingsPerNode(reported, ({ name, clockOffsetS = 0 }) => {
-      const off = clockOffsetS - middle
+    const medianOffsetS = median([0, ...reportingNodes.map(({ clockOffsetS = 0 }) => clockOffsetS)])
+    return findingsPerNode(reportingNodes, ({ name, clockOffsetS = 0 }) => {
+      const skewS = clockOffsetS - medianOffsetS
       const limitMs = threshold(CLOCK_SKEW, { node: name })
-      if (Math.abs(off) * SECOND <= limitMs) return undefined
-      return `The clock on ${name} is ${off > 0 ? 'ahead of' : 'behind'} the others by more than ${durationText(limitMs)}.`
+      if (Math.abs(skewS) * SECOND <= limitMs) return undefined
+      return `The clock on ${name} is ${skewS > 0 ? 'ahead of' : 'behind'} the others by more than ${formatDurationText(limitMs)}.`
     })
   },
   isKnown: ({ model }, subject) => {
@@ -42,7 +42,7 @@ const timeSkew: CheckAlert = {
       (others.length === 0 || others.some(({ clockOffsetS }) => clockOffsetS !== undefined))
     )
   },
-  resolution: nodeResolutionMessage(({ name }) => `The clock on ${name} is back in sync with the other nodes.`),
+  describeResolution: nodeResolutionMessage(({ name }) => `The clock on ${name} is back in sync with the other nodes.`),
 }
 
 function median(numbers: readonly number[]): number {
@@ -62,7 +62,8 @@ export const clocks: Check = {
     proxmox_watchdog_cluster_time_skew_seconds: {
       help: 'Offset of the node’s clock from the watchdog’s clock; positive if the node is ahead.',
       labels: ['node'],
-      samples: ({ model }) => samplesOf(model.nodes, ({ name, clockOffsetS }) => [{ node: name }, clockOffsetS]),
+      samples: ({ model }) =>
+        buildMetricSamples(model.nodes, ({ name, clockOffsetS }) => [{ node: name }, clockOffsetS]),
     },
   },
   thresholds: [CLOCK_SKEW],

@@ -1,12 +1,12 @@
 import type { NodeModel } from '../../cluster/model-types.ts'
-import { list } from '../../phrase.ts'
-import { type At, elapsedMs } from '../../time.ts'
+import { formatList } from '../../format.ts'
+import { elapsedMs, type Instant } from '../../time.ts'
 import { type Check, type CheckAlert, type ClusterContext, type Finding, HOUR, MINUTE } from '../frame/check.ts'
 import type { JournalReading } from '../frame/reading.ts'
-import { samplesOf } from '../frame/subjects.ts'
+import { buildMetricSamples } from '../frame/subjects.ts'
 import type { Threshold } from '../frame/thresholds.ts'
-import { plannedAbsenceReason } from './absences.ts'
-import { endsWhen, quietSince } from './lasting-faults.ts'
+import { keepFiringUntil, quietPeriodStart } from './persistent-faults.ts'
+import { plannedAbsenceReason } from './planned-downtime.ts'
 
 // The API does not report the state of corosync's links, so this check tracks it from the journal of each node.
 
@@ -14,7 +14,7 @@ const LINK_FLAPS: Threshold = {
   key: 'linkFlaps',
   unit: 'count',
   default: 3,
-  per: ['node'],
+  scope: ['node'],
   describe:
     'How many times a corosync link may go down and come back up within an hour before PveCorosyncLinkFlapping fires.',
 }
@@ -27,10 +27,10 @@ type Link = {
   /** True if all links to the peer are down, as when it reboots. Other alerts cover that case. */
   readonly isPeerLost: boolean
   readonly loggedMs: number
-  readonly flaps: readonly { readonly loggedMs: number; readonly at: At }[]
+  readonly flaps: readonly { readonly loggedMs: number; readonly at: Instant }[]
 }
 /** `configured` lists the link numbers in corosync.conf, if corosync has logged them. */
-type Links = { readonly links: readonly Link[]; readonly configured?: readonly string[] }
+type LinkStates = { readonly links: readonly Link[]; readonly configured?: readonly string[] }
 
 const MAX_LINKS = 256
 const MAX_FLAPS = 100
@@ -44,49 +44,49 @@ const MAX_FLAP_MS = 30_000
 const LINK_CHANGE = /host: (?<peer>\d+) link: (?<link>\d+) is (?<state>up|down)/
 const LINK_JOINED = /Resetting MTU for link (?<link>\d+) because host (?<peer>\d+) joined/
 
-const linkStates: JournalReading<Links> = {
+const linkStatesReading: JournalReading<LinkStates> = {
   name: 'corosync-links',
-  matches: / link: \d+ is |Resetting MTU for link|has no active links|Configured link number/,
+  linePattern: / link: \d+ is |Resetting MTU for link|has no active links|Configured link number/,
   update(before = { links: [] }, { identifier, message, timeMs }, { now }) {
     if (identifier !== 'corosync') return before
     const configured = /Configured link number (\d+)/.exec(message)?.[1]
     if (configured !== undefined) {
       // corosync lists its links in ascending order at each start and reload.
-      return { ...before, configured: [...(before.configured ?? []).filter((each) => each < configured), configured] }
+      return { ...before, configured: [...(before.configured ?? []).filter((entry) => entry < configured), configured] }
     }
-    const lostId = Number(/host: (\d+) has no active links/.exec(message)?.[1])
+    const lostPeerId = Number(/host: (\d+) has no active links/.exec(message)?.[1])
     const { peer, link, state } = (LINK_CHANGE.exec(message) ?? LINK_JOINED.exec(message))?.groups ?? {}
     const links =
       link === undefined
-        ? before.links.map((each) => (each.peerId === lostId ? { ...each, isPeerLost: true } : each))
-        : withChange(before.links, { peerId: Number(peer), link, isUp: state !== 'down', loggedMs: timeMs }, now)
+        ? before.links.map((entry) => (entry.peerId === lostPeerId ? { ...entry, isPeerLost: true } : entry))
+        : applyLinkChange(before.links, { peerId: Number(peer), link, isUp: state !== 'down', loggedMs: timeMs }, now)
     return { ...before, links }
   },
 }
 
-function withChange(links: readonly Link[], change: Omit<Link, 'isPeerLost' | 'flaps'>, now: At): Link[] {
+function applyLinkChange(links: readonly Link[], change: Omit<Link, 'isPeerLost' | 'flaps'>, now: Instant): Link[] {
   const { peerId, link, isUp, loggedMs } = change
-  const last = links.find((each) => each.peerId === peerId && each.link === link)
+  const last = links.find((entry) => entry.peerId === peerId && entry.link === link)
   const flaps = (last?.flaps ?? []).filter((flap) => Math.abs(loggedMs - flap.loggedMs) < HOUR).slice(-MAX_FLAPS)
-  const isReturn = isUp && last?.isUp === false && !flaps.some((flap) => flap.loggedMs === last.loggedMs)
-  if (isReturn && (!last.isPeerLost || loggedMs - last.loggedMs <= MAX_FLAP_MS))
+  const isBackUp = isUp && last?.isUp === false && !flaps.some((flap) => flap.loggedMs === last.loggedMs)
+  if (isBackUp && (!last.isPeerLost || loggedMs - last.loggedMs <= MAX_FLAP_MS))
     flaps.push({ loggedMs: last.loggedMs, at: now })
-  const others = links.flatMap((each) => {
-    if (each === last) return []
-    if (each.peerId !== peerId || !each.isPeerLost) return [each]
+  const others = links.flatMap((entry) => {
+    if (entry === last) return []
+    if (entry.peerId !== peerId || !entry.isPeerLost) return [entry]
     // The peer is reachable again. If this line reports a link going down, the peer's return was missed, so the earlier
     // link states are out of date and are dropped.
-    return isUp ? [{ ...each, isPeerLost: false }] : []
+    return isUp ? [{ ...entry, isPeerLost: false }] : []
   })
   return [...others, { ...change, isPeerLost: false, flaps }].slice(-MAX_LINKS)
 }
 
 type NodeLink = Link & { readonly node: NodeModel; readonly peer: NodeModel }
 
-function linksOf(context: ClusterContext): NodeLink[] {
+function listNodeLinks(context: ClusterContext): NodeLink[] {
   const { nodes } = context.model
   return nodes.flatMap((node) => {
-    const { links = [], configured } = context.journal(linkStates, node.name) ?? {}
+    const { links = [], configured } = context.journal(linkStatesReading, node.name) ?? {}
     return links.flatMap((link) => {
       const peer = nodes.find(({ nodeId }) => nodeId === link.peerId)
       const isUsed = peer !== undefined && peer !== node && configured?.includes(link.link) !== false
@@ -98,21 +98,21 @@ function linksOf(context: ClusterContext): NodeLink[] {
 function isLinkRemoved(context: ClusterContext, link: string): boolean {
   const { nodes, trusted } = context.model
   if (trusted && nodes.length < 2) return true
-  return nodes.some(({ name }) => context.journal(linkStates, name)?.configured?.includes(link) === false)
+  return nodes.some(({ name }) => context.journal(linkStatesReading, name)?.configured?.includes(link) === false)
 }
 
 /** Returns one finding for each link number, because one bad cable shows up in the journal of every node. */
 function findingsPerLink(
   context: ClusterContext,
   affected: readonly NodeLink[],
-  describe: (link: string, between: string) => string,
+  describe: (link: string, nodesText: string) => string,
 ): Finding[] {
-  return [...Map.groupBy(affected, ({ link }) => link)].map(([link, those]) => {
-    const reasons = those.map(
+  return [...Map.groupBy(affected, ({ link }) => link)].map(([link, groupLinks]) => {
+    const reasons = groupLinks.map(
       ({ node, peer }) => plannedAbsenceReason(node, context) ?? plannedAbsenceReason(peer, context),
     )
     const suppressedBy = reasons.includes(undefined) ? undefined : reasons[0]
-    return { subject: link, sentence: describe(link, describeAffectedNodes(those)), suppressedBy }
+    return { subject: link, sentence: describe(link, describeAffectedNodes(groupLinks)), suppressedBy }
   })
 }
 
@@ -124,8 +124,8 @@ function describeAffectedNodes(links: readonly NodeLink[]): string {
   const pairs = links.map(({ node, peer }) => [node.name, peer.name])
   const names = [...new Set(pairs.flat())].toSorted()
   const common = names.length > 2 ? names.find((name) => pairs.every((pair) => pair.includes(name))) : undefined
-  if (common === undefined) return `between ${list(names)}`
-  return `from ${common} to ${list(names.filter((name) => name !== common))}`
+  if (common === undefined) return `between ${formatList(names)}`
+  return `from ${common} to ${formatList(names.filter((name) => name !== common))}`
 }
 
 const FIRST_STEP =
@@ -141,20 +141,20 @@ const linkDown: CheckAlert = {
   expectedInPowerFailure: true,
   summary: (_, { link }) => `Corosync link ${link} is down`,
   failing(context) {
-    const down = linksOf(context).filter(
+    const down = listNodeLinks(context).filter(
       ({ isUp, isPeerLost, node, peer }) => !isUp && !isPeerLost && node.online && peer.online,
     )
-    return findingsPerLink(context, down, (link, ends) => `Corosync link ${link} is down ${ends}.`)
+    return findingsPerLink(context, down, (link, nodesText) => `Corosync link ${link} is down ${nodesText}.`)
   },
-  isKnown: endsWhen('PveCorosyncLinkDown', (context, { subject }) => {
-    const those = linksOf(context).filter(({ link }) => link === subject)
-    return isLinkRemoved(context, subject) || (those.length > 0 && those.every(({ isUp }) => isUp))
+  isKnown: keepFiringUntil('PveCorosyncLinkDown', (context, { subject }) => {
+    const groupLinks = listNodeLinks(context).filter(({ link }) => link === subject)
+    return isLinkRemoved(context, subject) || (groupLinks.length > 0 && groupLinks.every(({ isUp }) => isUp))
   }),
-  resolution: (link, context) =>
+  describeResolution: (link, context) =>
     `Corosync link ${link} is ${isLinkRemoved(context, link) ? 'no longer configured' : 'up again'}.`,
 }
 
-const recentFlaps = ({ flaps }: Link, now: At) => flaps.filter(({ at }) => elapsedMs(at, now) < HOUR).length
+const countRecentFlaps = ({ flaps }: Link, now: Instant) => flaps.filter(({ at }) => elapsedMs(at, now) < HOUR).length
 
 const linkFlapping: CheckAlert = {
   severity: 'warning',
@@ -166,29 +166,33 @@ const linkFlapping: CheckAlert = {
   expectedInPowerFailure: true,
   summary: (_, { link }) => `Corosync link ${link} is flapping`,
   failing(context) {
-    const limitOf = ({ name }: NodeModel) => context.threshold(LINK_FLAPS, { node: name })
+    const getFlapLimit = ({ name }: NodeModel) => context.threshold(LINK_FLAPS, { node: name })
     return findingsPerLink(
       context,
-      linksOf(context).filter(
-        (each) => recentFlaps(each, context.now) > Math.max(limitOf(each.node), limitOf(each.peer)),
+      listNodeLinks(context).filter(
+        (nodeLink) =>
+          countRecentFlaps(nodeLink, context.now) > Math.max(getFlapLimit(nodeLink.node), getFlapLimit(nodeLink.peer)),
       ),
-      (link, ends) => `Corosync link ${link} keeps dropping ${ends}. A node that loses all its links can be fenced.`,
+      (link, nodesText) =>
+        `Corosync link ${link} keeps dropping ${nodesText}. A node that loses all its links can be fenced.`,
     )
   },
-  isKnown: endsWhen(
+  isKnown: keepFiringUntil(
     'PveCorosyncLinkFlapping',
     (context, { subject, since }) =>
-      elapsedMs(quietSince(context, since), context.now) >= HOUR &&
-      linksOf(context).every((each) => each.link !== subject || recentFlaps(each, context.now) === 0),
+      elapsedMs(quietPeriodStart(context, since), context.now) >= HOUR &&
+      listNodeLinks(context).every(
+        (nodeLink) => nodeLink.link !== subject || countRecentFlaps(nodeLink, context.now) === 0,
+      ),
   ),
-  resolution: (link) => `Corosync link ${link} has not flapped for an hour.`,
+  describeResolution: (link) => `Corosync link ${link} has not flapped for an hour.`,
 }
 
 export const corosyncLinks: Check = {
   name: 'corosync-links',
   title: 'Corosync links',
   area: 'nodes',
-  journals: [linkStates],
+  journals: [linkStatesReading],
   thresholds: [LINK_FLAPS],
   applies: ({ model }) => model.nodes.length > 1,
   alerts: { PveCorosyncLinkDown: linkDown, PveCorosyncLinkFlapping: linkFlapping },
@@ -197,15 +201,18 @@ export const corosyncLinks: Check = {
       help: 'Whether the link from the node to the peer is up; absent until corosync logs a change.',
       labels: ['node', 'peer', 'link'],
       samples: (context) =>
-        samplesOf(linksOf(context), ({ node, peer, link, isUp }) => [{ node: node.name, peer: peer.name, link }, isUp]),
+        buildMetricSamples(listNodeLinks(context), ({ node, peer, link, isUp }) => [
+          { node: node.name, peer: peer.name, link },
+          isUp,
+        ]),
     },
     proxmox_watchdog_cluster_corosync_link_flaps: {
       help: 'Number of times the link from the node to the peer went down and came back up in the last hour.',
       labels: ['node', 'peer', 'link'],
       samples: (context) =>
-        samplesOf(linksOf(context), (each) => [
-          { node: each.node.name, peer: each.peer.name, link: each.link },
-          recentFlaps(each, context.now),
+        buildMetricSamples(listNodeLinks(context), (nodeLink) => [
+          { node: nodeLink.node.name, peer: nodeLink.peer.name, link: nodeLink.link },
+          countRecentFlaps(nodeLink, context.now),
         ]),
     },
   },

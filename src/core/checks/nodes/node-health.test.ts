@@ -1,8 +1,15 @@
 import { describe, expect, test } from 'vitest'
 import { buildClusterModel } from '../../cluster/model.ts'
-import { ago, buildClusterViews, NOW, nodeStatus, read, type TestClusterSpec } from '../../cluster/testing/lab.ts'
+import {
+  ago,
+  buildClusterViews,
+  NOW,
+  nodeStatus,
+  type TestClusterSpec,
+  timedReading,
+} from '../../cluster/testing/lab.ts'
 import type { NodeStatus, NodeView } from '../../cluster/types.ts'
-import { judge, readWith, type Scene } from '../testing/scene.ts'
+import { type CheckScenario, evaluateCheck, runReadingWithResponses } from '../testing/scenario.ts'
 import { corosyncLinks } from './corosync-links.ts'
 import { nodePressure, zfsCacheReading } from './pressure.ts'
 import { essentialServices } from './services.ts'
@@ -12,8 +19,11 @@ const firing = (name: string, subject: string, agoS = 900) => [{ name, subject, 
 
 describe('essential services', () => {
   const service = (name: string, state = 'dead', unitState = 'enabled') => ({ name, state, unitState })
-  const failing = (services: ReturnType<typeof service>[], cluster: TestClusterSpec = {}, scene: Scene = {}) =>
-    judge(essentialServices, { cluster: { ...onPve1({ services: read(services) }), ...cluster }, ...scene }).failing
+  const failing = (services: ReturnType<typeof service>[], cluster: TestClusterSpec = {}, scene: CheckScenario = {}) =>
+    evaluateCheck(essentialServices, {
+      cluster: { ...onPve1({ services: timedReading(services) }), ...cluster },
+      ...scene,
+    }).failing
 
   test.each(['dead', 'failed', 'auto-restart', 'unknown'])('pvescheduler in the state %s is not running', (state) => {
     expect(failing([service('pvescheduler', state)])).toEqual(['PveServiceDown home/pve1/pvescheduler'])
@@ -39,33 +49,35 @@ describe('essential services', () => {
   test('a list from the shutdown or the boot of a node, or from its update, raises no alert', () => {
     const dead = [service('pvescheduler')]
     const readAndUp = (ageS: number, uptimeS: number) =>
-      onPve1({ services: read(dead, ageS), own: read(nodeStatus({ uptimeS })) })
+      onPve1({ services: timedReading(dead, ageS), own: timedReading(nodeStatus({ uptimeS })) })
     expect(failing(dead, readAndUp(900, 600))).toEqual([])
     expect(failing(dead, readAndUp(280, 300))).toEqual([])
-    expect(failing(dead, {}, { clues: { nodesExpectedDown: ['pve1'] } })).toEqual([])
+    expect(failing(dead, {}, { evidence: { nodesExpectedDown: ['pve1'] } })).toEqual([])
   })
 
   test('the alert about a service does not end because the list cannot be read', () => {
     const open = firing('PveServiceDown', 'home/pve1/pvestatd')
     const resolved = (ageS: number) =>
-      judge(essentialServices, { open, cluster: onPve1({ services: read([service('pvestatd', 'running')], ageS) }) })
-        .resolved.length
+      evaluateCheck(essentialServices, {
+        open,
+        cluster: onPve1({ services: timedReading([service('pvestatd', 'running')], ageS) }),
+      }).resolved.length
     expect([5, 7_200].map(resolved)).toEqual([1, 0])
   })
 })
 
 describe('memory and root disks', () => {
   const using = (own: Partial<NodeStatus>) =>
-    onPve1({ own: read(nodeStatus({ memoryMaxBytes: 100, rootTotalBytes: 100, ...own })) })
+    onPve1({ own: timedReading(nodeStatus({ memoryMaxBytes: 100, rootTotalBytes: 100, ...own })) })
 
   test('memory and a root disk over their thresholds are reported, unless an override for the node allows it', () => {
     const cluster = using({ memoryBytes: 96, rootUsedBytes: 91 })
     const settings = { overrides: [{ node: 'pve1', thresholds: { nodeMemory: 98, rootDiskFull: 95 } }] }
-    expect(judge(nodePressure, { cluster }).failing).toEqual([
+    expect(evaluateCheck(nodePressure, { cluster }).failing).toEqual([
       'PveNodeMemoryHigh home/pve1',
       'PveNodeRootDiskFull home/pve1',
     ])
-    expect(judge(nodePressure, { cluster, settings }).failing).toEqual([])
+    expect(evaluateCheck(nodePressure, { cluster, settings }).failing).toEqual([])
   })
 
   test.each([
@@ -75,8 +87,14 @@ describe('memory and root disks', () => {
   ])('a full node whose ZFS cache takes %s %% of the memory raises %i alerts', (arcsize, alerts) => {
     const cluster = using({ memoryBytes: 97 })
     const clusters = [buildClusterModel(buildClusterViews(cluster), NOW)]
-    const { value } = readWith(zfsCacheReading, { '/nodes/pve1/rrddata': [{ arcsize }, { time: 1 }] }, { clusters })
-    expect(judge(nodePressure, { cluster, readings: [[zfsCacheReading, 'pve1', value]] }).failing).toHaveLength(alerts)
+    const { value } = runReadingWithResponses(
+      zfsCacheReading,
+      { '/nodes/pve1/rrddata': [{ arcsize }, { time: 1 }] },
+      { clusters },
+    )
+    expect(evaluateCheck(nodePressure, { cluster, readings: [[zfsCacheReading, 'pve1', value]] }).failing).toHaveLength(
+      alerts,
+    )
   })
 })
 
@@ -87,11 +105,12 @@ describe('corosync links', () => {
   const down = (link: number, minute = 0, peer = 2) => line(minute, 0, `link: host: ${peer} link: ${link} is down`)
   const up = (link: number, minute = 0, peer = 2) => line(minute, 5, `rx: host: ${peer} link: ${link} is up`)
   const lost = (minute = 0) => line(minute, 0, 'host: host: 2 has no active links')
-  const judged = (pve1: string[], scene: Scene = {}) => judge(corosyncLinks, { journal: { pve1 }, ...scene })
+  const judged = (pve1: string[], scene: CheckScenario = {}) =>
+    evaluateCheck(corosyncLinks, { journal: { pve1 }, ...scene })
 
   test('one bad cable raises one alert, which names its node', () => {
     const journal = { pve1: [down(1)], pve2: [down(1, 0, 1), down(1, 0, 3)], pve3: [down(1)] }
-    expect(judge(corosyncLinks, { journal }).observations).toMatchObject([
+    expect(evaluateCheck(corosyncLinks, { journal }).observations).toMatchObject([
       { subject: 'home/1', sentence: 'Corosync link 1 is down from pve2 to pve1 and pve3.' },
     ])
   })
@@ -126,6 +145,6 @@ describe('corosync links', () => {
     expect([judged([down(1), up(1)], { open }), judged([], { open })].map(({ resolved }) => resolved.length)).toEqual([
       0, 1,
     ])
-    expect(judged([], { open, clues: { watchedSince: ago(60) } }).resolved).toEqual([])
+    expect(judged([], { open, evidence: { watchedSince: ago(60) } }).resolved).toEqual([])
   })
 })

@@ -1,7 +1,7 @@
 import type { NodeModel } from '../../cluster/model-types.ts'
 import { type Check, type CheckAlert, type ClusterContext, type Finding, MINUTE } from '../frame/check.ts'
-import { hasTrustedView, nodeResolutionMessage, samplesOf } from '../frame/subjects.ts'
-import { plannedAbsenceReason } from './absences.ts'
+import { buildMetricSamples, hasTrustedView, nodeResolutionMessage } from '../frame/subjects.ts'
+import { plannedAbsenceReason } from './planned-downtime.ts'
 
 const nodeOffline: CheckAlert = {
   severity: 'critical',
@@ -25,15 +25,15 @@ const nodeOffline: CheckAlert = {
       )
   },
   isKnown: hasTrustedView,
-  resolution: nodeResolutionMessage(({ name }) => `${name} is back online.`),
+  describeResolution: nodeResolutionMessage(({ name }) => `${name} is back online.`),
 }
 
 function describeOfflineNode({ name, standing }: NodeModel, { model, stops }: ClusterContext): string {
-  const { agreement, margin } = model
-  const left = margin === undefined ? '' : ` ${describeRemainingMargin(margin.survivesFailures)}`
-  const how = stops[name]?.kind === 'shut-down' ? ' It was shut down cleanly.' : ''
-  const says = standing === 'no-quorum' ? ' It still responds, but has no quorum.' : ''
-  return `${name} is offline in cluster ${model.cluster}, according to ${agreement.believed}.${how}${says}${left}`
+  const { viewComparison, margin } = model
+  const marginText = margin === undefined ? '' : ` ${describeRemainingMargin(margin.survivesFailures)}`
+  const shutdownText = stops[name]?.kind === 'shut-down' ? ' It was shut down cleanly.' : ''
+  const quorumText = standing === 'no-quorum' ? ' It still responds, but has no quorum.' : ''
+  return `${name} is offline in cluster ${model.cluster}, according to ${viewComparison.believed}.${shutdownText}${quorumText}${marginText}`
 }
 
 function describeRemainingMargin(failures: number): string {
@@ -51,7 +51,7 @@ export const nodesOnline: Check = {
     proxmox_watchdog_cluster_node_online: {
       help: 'Whether the node is a cluster member according to a node with quorum.',
       labels: ['node'],
-      samples: ({ model }) => samplesOf(model.nodes, ({ name, online }) => [{ node: name }, online]),
+      samples: ({ model }) => buildMetricSamples(model.nodes, ({ name, online }) => [{ node: name }, online]),
     },
   },
 }

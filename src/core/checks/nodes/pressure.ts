@@ -1,22 +1,22 @@
 import type { NodeModel } from '../../cluster/model-types.ts'
-import { maybeNumber, rows } from '../../loose.ts'
+import { asRows, maybeNumber } from '../../lenient-parse.ts'
 import { type Check, type CheckAlert, type ClusterContext, MINUTE } from '../frame/check.ts'
 import { type Reading, tryGet } from '../frame/reading.ts'
-import { findingsPerNode, findNodeByName, nodeResolutionMessage, samplesOf } from '../frame/subjects.ts'
+import { buildMetricSamples, findingsPerNode, findNodeByName, nodeResolutionMessage } from '../frame/subjects.ts'
 import type { Threshold } from '../frame/thresholds.ts'
 
 const NODE_MEMORY: Threshold = {
   key: 'nodeMemory',
   unit: 'percent',
   default: 95,
-  per: ['node'],
+  scope: ['node'],
   describe: 'How much of its memory a node may use for 20 minutes before PveNodeMemoryHigh fires.',
 }
 const ROOT_DISK_FULL: Threshold = {
   key: 'rootDiskFull',
   unit: 'percent',
   default: 90,
-  per: ['node'],
+  scope: ['node'],
   describe: "How full a node's root file system may be for 15 minutes before PveNodeRootDiskFull fires.",
 }
 
@@ -31,37 +31,37 @@ const MIN_ARC_SHARE = 1 / 32
 export const zfsCacheReading: Reading<number> = {
   name: 'zfs-cache',
   what: 'the size of the ZFS cache',
-  per: 'node',
+  scope: 'node',
   everyMs: 10 * MINUTE,
   needs: [],
   *read({ node, clusters }) {
-    const own = clusters[0]?.nodes.find(({ name }) => name === node)?.own?.value
-    if (own === undefined || own.memoryBytes <= own.memoryMaxBytes / 2) return 0
+    const nodeStatus = clusters[0]?.nodes.find(({ name }) => name === node)?.own?.value
+    if (nodeStatus === undefined || nodeStatus.memoryBytes <= nodeStatus.memoryMaxBytes / 2) return 0
     const history = yield* tryGet('/nodes/{node}/rrddata', { node, timeframe: 'hour' })
-    const sizes = (history.ok ? rows(history.value) : undefined)?.map(({ arcsize }) => maybeNumber(arcsize))
+    const sizes = (history.ok ? asRows(history.value) : undefined)?.map(({ arcsize }) => maybeNumber(arcsize))
     return sizes?.findLast((size) => size !== undefined) ?? 0
   },
 }
 
-function memoryRatio({ name, own }: NodeModel, context: ClusterContext): number | undefined {
+function memoryUsageRatio({ name, own }: NodeModel, context: ClusterContext): number | undefined {
   if (own?.fresh !== true || own.value.memoryMaxBytes <= 0) return undefined
   const cache = context.read(zfsCacheReading, name)
   const cacheRatio = cache.state === 'known' ? cache.value / own.value.memoryMaxBytes : 0
   return Math.max(0, own.value.memoryBytes / own.value.memoryMaxBytes - Math.max(0, cacheRatio - MIN_ARC_SHARE))
 }
 
-function rootRatio({ own }: NodeModel): number | undefined {
+function rootDiskUsageRatio({ own }: NodeModel): number | undefined {
   return own?.fresh === true && own.value.rootTotalBytes > 0
     ? own.value.rootUsedBytes / own.value.rootTotalBytes
     : undefined
 }
 
-const percent = (ratio = 0) => `${Math.floor(ratio * 100)} %`
+const formatPercent = (ratio = 0) => `${Math.floor(ratio * 100)} %`
 
-function isMeasured(ratioOf: typeof memoryRatio): NonNullable<CheckAlert['isKnown']> {
+function requireMeasurement(getRatio: typeof memoryUsageRatio): NonNullable<CheckAlert['isKnown']> {
   return (context, subject) => {
     const node = findNodeByName(context.model, subject)
-    return node === undefined ? context.model.trusted : ratioOf(node, context) !== undefined
+    return node === undefined ? context.model.trusted : getRatio(node, context) !== undefined
   }
 }
 
@@ -72,16 +72,16 @@ const memoryHigh: CheckAlert = {
   firstStep: 'Move or shrink a guest, or limit the ZFS cache, before the kernel kills a guest.',
   forMs: 20 * MINUTE,
   keepFiringMs: 10 * MINUTE,
-  summary: (what) => `${what} is low on memory`,
+  summary: (subjectName) => `${subjectName} is low on memory`,
   failing: (context) =>
     findingsPerNode(context.model.nodes, (node) => {
       const limit = context.threshold(NODE_MEMORY, { node: node.name })
-      const isHigh = (memoryRatio(node, context) ?? 0) * 100 > limit
+      const isHigh = (memoryUsageRatio(node, context) ?? 0) * 100 > limit
       return isHigh ? `${node.name} is using more than ${limit} % of its memory.` : undefined
     }),
-  isKnown: isMeasured(memoryRatio),
-  resolution: nodeResolutionMessage(
-    (node, context) => `${node.name} is now using ${percent(memoryRatio(node, context))} of its memory.`,
+  isKnown: requireMeasurement(memoryUsageRatio),
+  describeResolution: nodeResolutionMessage(
+    (node, context) => `${node.name} is now using ${formatPercent(memoryUsageRatio(node, context))} of its memory.`,
   ),
 }
 
@@ -92,15 +92,17 @@ const rootDiskFull: CheckAlert = {
   firstStep: 'Find the cause with du -xh / on the node. Common causes are backups, ISO images, logs and old kernels.',
   forMs: 15 * MINUTE,
   keepFiringMs: 5 * MINUTE,
-  summary: (what) => `The root disk of ${what} is nearly full`,
+  summary: (subjectName) => `The root disk of ${subjectName} is nearly full`,
   failing: (context) =>
     findingsPerNode(context.model.nodes, (node) =>
-      (rootRatio(node) ?? 0) * 100 > context.threshold(ROOT_DISK_FULL, { node: node.name })
-        ? `The root disk of ${node.name} is ${percent(rootRatio(node))} full. If it fills up, Proxmox will not be able to save its configuration or start tasks.`
+      (rootDiskUsageRatio(node) ?? 0) * 100 > context.threshold(ROOT_DISK_FULL, { node: node.name })
+        ? `The root disk of ${node.name} is ${formatPercent(rootDiskUsageRatio(node))} full. If it fills up, Proxmox will not be able to save its configuration or start tasks.`
         : undefined,
     ),
-  isKnown: isMeasured(rootRatio),
-  resolution: nodeResolutionMessage((node) => `The root disk of ${node.name} is now ${percent(rootRatio(node))} full.`),
+  isKnown: requireMeasurement(rootDiskUsageRatio),
+  describeResolution: nodeResolutionMessage(
+    (node) => `The root disk of ${node.name} is now ${formatPercent(rootDiskUsageRatio(node))} full.`,
+  ),
 }
 
 export const nodePressure: Check = {
@@ -115,12 +117,14 @@ export const nodePressure: Check = {
     proxmox_watchdog_cluster_node_memory_used_ratio: {
       help: 'Fraction of the node’s memory that is in use, from 0 to 1, excluding the ZFS cache if Proxmox reports its size.',
       labels: ['node'],
-      samples: (context) => samplesOf(context.model.nodes, (node) => [{ node: node.name }, memoryRatio(node, context)]),
+      samples: (context) =>
+        buildMetricSamples(context.model.nodes, (node) => [{ node: node.name }, memoryUsageRatio(node, context)]),
     },
     proxmox_watchdog_cluster_node_root_disk_used_ratio: {
       help: "How full the node's root file system is, from 0 to 1.",
       labels: ['node'],
-      samples: ({ model }) => samplesOf(model.nodes, (node) => [{ node: node.name }, rootRatio(node)]),
+      samples: ({ model }) =>
+        buildMetricSamples(model.nodes, (node) => [{ node: node.name }, rootDiskUsageRatio(node)]),
     },
   },
 }

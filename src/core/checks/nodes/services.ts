@@ -2,13 +2,13 @@ import type { ClusterModel, NodeModel } from '../../cluster/model-types.ts'
 import type { ServiceState } from '../../cluster/types.ts'
 import { elapsedMs } from '../../time.ts'
 import { type Check, type CheckAlert, type ClusterContext, MINUTE } from '../frame/check.ts'
-import { findNodeByName, samplesOf } from '../frame/subjects.ts'
-import { splitNodeSubject } from './lasting-faults.ts'
+import { buildMetricSamples, findNodeByName } from '../frame/subjects.ts'
+import { splitNodeSubject } from './persistent-faults.ts'
 
-const CLOCK_DRIFTS = 'its clock will drift'
+const CLOCK_DRIFT_IMPACT = 'its clock will drift'
 
 /** The essential services, each with the consequence for a node if it is not running. */
-const CONSEQUENCES: ReadonlyMap<string, string> = new Map([
+const IMPACT_BY_SERVICE: ReadonlyMap<string, string> = new Map([
   ['pve-cluster', 'its configuration in /etc/pve is unavailable'],
   ['pvedaemon', 'its guests cannot be managed'],
   ['pveproxy', 'its web interface and API do not respond'],
@@ -19,8 +19,8 @@ const CONSEQUENCES: ReadonlyMap<string, string> = new Map([
   ['pve-ha-lrm', 'HA cannot start or stop its guests'],
   ['pve-firewall', 'its firewall rules are not applied'],
   ['qmeventd', 'VMs will not be cleaned up after they shut down'],
-  ['chrony', CLOCK_DRIFTS],
-  ['systemd-timesyncd', CLOCK_DRIFTS],
+  ['chrony', CLOCK_DRIFT_IMPACT],
+  ['systemd-timesyncd', CLOCK_DRIFT_IMPACT],
   ['sshd', 'migration and replication to this node will fail'],
   ['cron', 'its periodic tasks, such as ZFS scrubs, will not run'],
 ])
@@ -28,30 +28,32 @@ const CONSEQUENCES: ReadonlyMap<string, string> = new Map([
 /** A unit in one of these states is not installed or was turned off on purpose. */
 const DISABLED_UNIT_STATE = /^(?:not-found|masked|disabled)/
 /** A service list read this soon after a boot may include services that had not started yet. */
-const STARTUP_MS = 3 * MINUTE
+const STARTUP_GRACE_MS = 3 * MINUTE
 
 const isRunning = ({ state }: ServiceState) => state === 'running' || state.startsWith('reload')
 
-function essentialServicesOf({ services }: NodeModel, { nodes, ha }: ClusterModel): readonly ServiceState[] {
-  const all = services?.fresh === true ? services.value : []
-  const keepsTime = all.some((service) => CONSEQUENCES.get(service.name) === CLOCK_DRIFTS && isRunning(service))
-  return all.filter((service) => {
+function listEssentialServices({ services }: NodeModel, { nodes, ha }: ClusterModel): readonly ServiceState[] {
+  const allServices = services?.fresh === true ? services.value : []
+  const hasRunningTimeService = allServices.some(
+    (service) => IMPACT_BY_SERVICE.get(service.name) === CLOCK_DRIFT_IMPACT && isRunning(service),
+  )
+  return allServices.filter((service) => {
     const { name, unitState } = service
-    if (!CONSEQUENCES.has(name) || DISABLED_UNIT_STATE.test(unitState)) return false
+    if (!IMPACT_BY_SERVICE.has(name) || DISABLED_UNIT_STATE.test(unitState)) return false
     // corosync is enabled on every node, but starts only in a cluster.
     if (name === 'corosync') return nodes.length > 1
     if (name.startsWith('pve-ha-')) return ha?.value.services.length !== 0
-    return CONSEQUENCES.get(name) !== CLOCK_DRIFTS || !keepsTime || isRunning(service)
+    return IMPACT_BY_SERVICE.get(name) !== CLOCK_DRIFT_IMPACT || !hasRunningTimeService || isRunning(service)
   })
 }
 
-function suppressionReason(node: NodeModel, { stops, clues }: ClusterContext): string | undefined {
+function suppressionReason(node: NodeModel, { stops, evidence }: ClusterContext): string | undefined {
   const { name, own, services } = node
-  if (clues.nodesExpectedDown?.includes(name) === true) return `${name} is in maintenance.`
-  if (stops[name] !== undefined || node.isThere === false) return `${name} is shutting down or offline.`
+  if (evidence.nodesExpectedDown?.includes(name) === true) return `${name} is in maintenance.`
+  if (stops[name] !== undefined || node.isPresent === false) return `${name} is shutting down or offline.`
   if (own === undefined || services === undefined) return undefined
   const uptimeMs = own.value.uptimeS * 1000 - elapsedMs(services.at, own.at)
-  return uptimeMs < STARTUP_MS ? `${name} has just booted.` : undefined
+  return uptimeMs < STARTUP_GRACE_MS ? `${name} has just booted.` : undefined
 }
 
 const serviceDown: CheckAlert = {
@@ -67,11 +69,11 @@ const serviceDown: CheckAlert = {
   summary: (_, { node, service }) => `${service} is not running on ${node}`,
   failing: (context) =>
     context.model.nodes.flatMap((node) =>
-      essentialServicesOf(node, context.model)
+      listEssentialServices(node, context.model)
         .filter((service) => !isRunning(service))
         .map(({ name, state }) => ({
           subject: `${node.name}/${name}`,
-          sentence: `${name} is not running on ${node.name} (state: ${state || 'unknown'}), so ${CONSEQUENCES.get(name)}.`,
+          sentence: `${name} is not running on ${node.name} (state: ${state || 'unknown'}), so ${IMPACT_BY_SERVICE.get(name)}.`,
           suppressedBy: suppressionReason(node, context),
         })),
     ),
@@ -79,10 +81,14 @@ const serviceDown: CheckAlert = {
     const node = findNodeByName(model, splitNodeSubject(subject)[0])
     return node === undefined ? model.trusted : node.services?.fresh === true
   },
-  resolution(subject, { model }) {
+  describeResolution(subject, { model }) {
     const [node, name] = splitNodeSubject(subject)
-    const runs = findNodeByName(model, node)?.services?.value.some((each) => each.name === name && isRunning(each))
-    return runs === true ? `${name} is running again on ${node}.` : `${name} is no longer expected to run on ${node}.`
+    const isServiceRunning = findNodeByName(model, node)?.services?.value.some(
+      (service) => service.name === name && isRunning(service),
+    )
+    return isServiceRunning === true
+      ? `${name} is running again on ${node}.`
+      : `${name} is no longer expected to run on ${node}.`
   },
 }
 
@@ -98,9 +104,9 @@ export const essentialServices: Check = {
       labels: ['node', 'service'],
       samples: ({ model }) =>
         model.nodes.flatMap((node) =>
-          samplesOf(essentialServicesOf(node, model), (each) => [
-            { node: node.name, service: each.name },
-            isRunning(each),
+          buildMetricSamples(listEssentialServices(node, model), (service) => [
+            { node: node.name, service: service.name },
+            isRunning(service),
           ]),
         ),
     },

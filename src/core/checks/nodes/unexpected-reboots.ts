@@ -16,21 +16,21 @@ const nodeRebooted: CheckAlert = {
   forMs: 0,
   keepFiringMs: 0,
   everyTime: true,
-  summary: (what) => `${what} has rebooted unexpectedly`,
-  failing: ({ model, clues }) =>
-    Object.entries(clues.reboots ?? {})
+  summary: (subjectName) => `${subjectName} has rebooted unexpectedly`,
+  failing: ({ model, evidence }) =>
+    Object.entries(evidence.reboots ?? {})
       .filter(
         ([, { at, verdict }]) => elapsedMs(at, model.at) <= REBOOT_ALERT_MS && !INTENTIONAL_CAUSES.has(verdict.cause),
       )
       .map(([node, { at, verdict }]) => ({
         subject: node,
         sentence: describeUnexpectedReboot(node, verdict),
-        episode: String(at.wallMs),
+        occurrenceId: String(at.wallMs),
       })),
   // Right after the watchdog starts, earlier reboots are not known yet.
-  isKnown: ({ clues, model }, node) =>
-    clues.reboots?.[node] !== undefined || (model.trusted && model.nodes.every(({ name }) => name !== node)),
-  resolution: (node) => `No further unexpected reboots have been detected on ${node}.`,
+  isKnown: ({ evidence, model }, node) =>
+    evidence.reboots?.[node] !== undefined || (model.trusted && model.nodes.every(({ name }) => name !== node)),
+  describeResolution: (node) => `No further unexpected reboots have been detected on ${node}.`,
 }
 
 /** Describes an unexpected reboot. The node name is removed from the start of the explanation to avoid repeating it. */

@@ -1,5 +1,11 @@
 import { type Check, type CheckAlert, HOUR } from '../frame/check.ts'
-import { findingsPerNode, findNodeByName, isFieldFresh, nodeResolutionMessage, samplesOf } from '../frame/subjects.ts'
+import {
+  buildMetricSamples,
+  findingsPerNode,
+  findNodeByName,
+  nodeResolutionMessage,
+  requireFreshField,
+} from '../frame/subjects.ts'
 
 const rebootRequired: CheckAlert = {
   severity: 'info',
@@ -8,18 +14,18 @@ const rebootRequired: CheckAlert = {
   firstStep: 'Reboot the node at a convenient time.',
   forMs: HOUR,
   keepFiringMs: 0,
-  summary: (what) => `${what} needs a reboot to load its new kernel`,
+  summary: (subjectName) => `${subjectName} needs a reboot to load its new kernel`,
   failing: ({ model }) =>
-    findingsPerNode(model.nodes, ({ name, updates, rebootRequired: needed }) =>
-      needed === true && updates?.fresh === true
+    findingsPerNode(model.nodes, ({ name, updates, rebootRequired: isRebootRequired }) =>
+      isRebootRequired === true && updates?.fresh === true
         ? `${name} needs a reboot: it is running kernel ${updates.value.runningKernel}, but ${updates.value.newestKernel} is installed.`
         : undefined,
     ),
   isKnown: (context, subject) => {
     const node = findNodeByName(context.model, subject)
-    return isFieldFresh('updates')(context, subject) && (node === undefined || node.rebootRequired !== undefined)
+    return requireFreshField('updates')(context, subject) && (node === undefined || node.rebootRequired !== undefined)
   },
-  resolution: nodeResolutionMessage(({ name }) => `${name} is running the newest installed kernel.`),
+  describeResolution: nodeResolutionMessage(({ name }) => `${name} is running the newest installed kernel.`),
 }
 
 const updatesPending: CheckAlert = {
@@ -29,7 +35,7 @@ const updatesPending: CheckAlert = {
   firstStep: 'Install the updates at a convenient time.',
   forMs: HOUR,
   keepFiringMs: 0,
-  summary: (what) => `${what} has updates to install`,
+  summary: (subjectName) => `${subjectName} has updates to install`,
   failing: ({ model }) =>
     findingsPerNode(model.nodes, ({ name, updates }) => {
       if (updates?.fresh !== true || updates.value.pendingUnknown === true || updates.value.pending.length === 0)
@@ -38,9 +44,9 @@ const updatesPending: CheckAlert = {
       return `${name} has ${pending.length} pending ${pending.length === 1 ? 'update' : 'updates'}.`
     }),
   isKnown: (context, subject) =>
-    isFieldFresh('updates')(context, subject) &&
+    requireFreshField('updates')(context, subject) &&
     findNodeByName(context.model, subject)?.updates?.value.pendingUnknown !== true,
-  resolution: nodeResolutionMessage(({ name }) => `${name} has no pending updates.`),
+  describeResolution: nodeResolutionMessage(({ name }) => `${name} has no pending updates.`),
 }
 
 export const updates: Check = {
@@ -54,7 +60,7 @@ export const updates: Check = {
       help: 'Number of packages with pending updates; absent if the watchdog lacks the privilege to list them.',
       labels: ['node'],
       samples: ({ model }) =>
-        samplesOf(model.nodes, ({ name, updates }) => [
+        buildMetricSamples(model.nodes, ({ name, updates }) => [
           { node: name },
           updates?.fresh === true && updates.value.pendingUnknown !== true ? updates.value.pending.length : undefined,
         ]),
@@ -63,7 +69,7 @@ export const updates: Check = {
       help: 'Whether the node needs a reboot to load a newer installed kernel.',
       labels: ['node'],
       samples: ({ model }) =>
-        samplesOf(model.nodes, ({ name, updates, rebootRequired }) => [
+        buildMetricSamples(model.nodes, ({ name, updates, rebootRequired }) => [
           { node: name },
           updates?.fresh === true ? rebootRequired : undefined,
         ]),

@@ -1,23 +1,23 @@
-import { readCeph } from '../../cluster/ceph-status.ts'
+import { parseCephStatus } from '../../cluster/ceph-status.ts'
 import type { ClusterModel } from '../../cluster/model-types.ts'
-import type { Ceph } from '../../cluster/types.ts'
-import { type At, elapsedMs } from '../../time.ts'
+import type { CephStatus } from '../../cluster/types.ts'
+import { elapsedMs, type Instant } from '../../time.ts'
 import { type Check, type CheckAlert, type ClusterContext, HOUR, MINUTE } from '../frame/check.ts'
 import { fail, type Reading, tryGet } from '../frame/reading.ts'
-import { isGuestListFresh, samplesOf } from '../frame/subjects.ts'
-import { plannedAbsenceReason } from '../nodes/absences.ts'
+import { buildMetricSamples, isGuestListFresh } from '../frame/subjects.ts'
+import { plannedAbsenceReason } from '../nodes/planned-downtime.ts'
 
-const MAX_NAMED_REASONS = 5
+const MAX_LISTED_REASONS = 5
 /** How long Ceph may take to bring its OSDs up to date after a node boots. */
 const RECOVERY_AFTER_BOOT_S = 1_800
 
 /** The health checks that fail whenever a Ceph node is down (Ceph, doc/rados/operations/health-checks.rst). */
 const EXPECTED_WHILE_NODE_DOWN =
   /^(?:MON_DOWN|MON_CLOCK_SKEW|MGR_DOWN|OSD_(?:\w+_)?DOWN|OSD_FLAGS|OSDMAP_FLAGS|OSD_SLOW_PING_TIME_\w+|PG_AVAILABILITY|PG_DEGRADED|OBJECT_MISPLACED|SLOW_OPS|FS_DEGRADED|FS_WITH_FAILED_MDS|MDS_INSUFFICIENT_STANDBY|MDS_SLOW_METADATA_IO)\b/
-const ONLY_NOOUT = 'OSDMAP_FLAGS: noout flag(s) set'
+const NOOUT_FLAG_WARNING = 'OSDMAP_FLAGS: noout flag(s) set'
 
 /** Reports whether the node that is polled for cluster-wide data does not have Ceph installed. */
-function isUnsupported({ trusted, ceph, nodes }: ClusterModel): boolean {
+function isCephUnsupported({ trusted, ceph, nodes }: ClusterModel): boolean {
   const codes = nodes.flatMap(({ online, errors }) => (online === true && errors.ceph?.code) || [])
   return trusted && ceph?.fresh !== true && codes.length > 0 && codes.every((code) => code === 'not-supported')
 }
@@ -28,51 +28,51 @@ const usesCeph = ({ storages }: ClusterModel) => storages.some(({ type }) => typ
  * `searchedAt` is when all nodes were queried and none had Ceph, for example because the storage is on an external Ceph
  * cluster.
  */
-type CephOnNode = { readonly node?: string; readonly ceph?: Ceph; readonly searchedAt?: At }
+type CephOnNode = { readonly node?: string; readonly ceph?: CephStatus; readonly searchedAt?: Instant }
 
 /**
  * Reads Ceph's health from another node if the node that is normally polled does not have Ceph installed. Only nodes
  * with Ceph installed report its health.
  */
-export const cephOnOtherNode: Reading<CephOnNode> = {
+export const cephFallbackReading: Reading<CephOnNode> = {
   name: 'ceph-on-other-node',
   what: 'the Ceph health status',
-  per: 'source',
+  scope: 'source',
   everyMs: 2 * MINUTE,
   needs: [{ path: '/', anyOf: ['Sys.Audit', 'Datastore.Audit'], below: false }],
   *read({ clusters: [model], previous, now }) {
-    if (model === undefined || !isUnsupported(model) || !usesCeph(model)) return {}
+    if (model === undefined || !isCephUnsupported(model) || !usesCeph(model)) return {}
     if (previous?.searchedAt !== undefined && elapsedMs(previous.searchedAt, now) < HOUR) return previous
     const online = model.nodes.flatMap(({ name, online }) => (online === true ? name : []))
     for (const node of online.toSorted((a, b) => Number(b === previous?.node) - Number(a === previous?.node))) {
       const status = yield* tryGet('/nodes/{node}/ceph/status', { node })
       if (!status.ok && status.code === 'not-supported') continue
-      const ceph = status.ok ? readCeph(status.value) : yield* fail(status)
+      const ceph = status.ok ? parseCephStatus(status.value) : yield* fail(status)
       return ceph && { node, ceph }
     }
     return online.length === model.nodes.length ? { searchedAt: now } : {}
   },
 }
 
-type CephHealth = { readonly status: Ceph['health']; readonly reasons: readonly string[] }
+type CephHealth = { readonly status: CephStatus['health']; readonly reasons: readonly string[] }
 
 /** Returns Ceph's health without the muted checks and the watchdog's own `noout`, or undefined if it is not current. */
-function healthOf(context: ClusterContext): CephHealth | undefined {
-  const { model, clues } = context
-  const ceph = model.ceph?.fresh === true ? model.ceph.value : context.known(cephOnOtherNode)[0]?.value.ceph
+function getEffectiveHealth(context: ClusterContext): CephHealth | undefined {
+  const { model, evidence } = context
+  const ceph = model.ceph?.fresh === true ? model.ceph.value : context.known(cephFallbackReading)[0]?.value.ceph
   if (ceph === undefined) return undefined
   const { health, checks, muted = [] } = ceph
   const reasons = checks
     .filter((check) => !muted.includes(check.split(':')[0] ?? ''))
-    .filter((check) => check !== ONLY_NOOUT || clues.ownsNoout !== true)
-  const isExplained = checks.length > 0 && reasons.length === 0 && health !== 'unknown'
-  return { status: isExplained ? 'HEALTH_OK' : health, reasons }
+    .filter((check) => check !== NOOUT_FLAG_WARNING || evidence.ownsNoout !== true)
+  const areAllChecksIgnored = checks.length > 0 && reasons.length === 0 && health !== 'unknown'
+  return { status: areAllChecksIgnored ? 'HEALTH_OK' : health, reasons }
 }
 
 function describeHealth({ status, reasons }: CephHealth, cluster: string): string {
-  const more = reasons.length > MAX_NAMED_REASONS ? `; and ${reasons.length - MAX_NAMED_REASONS} more` : ''
-  const why = reasons.length === 0 ? '' : `: ${reasons.slice(0, MAX_NAMED_REASONS).join('; ')}${more}`
-  return `Ceph reports ${status === 'unknown' ? 'an unknown health status' : status} in cluster ${cluster}${why}.`
+  const overflowText = reasons.length > MAX_LISTED_REASONS ? `; and ${reasons.length - MAX_LISTED_REASONS} more` : ''
+  const reasonsText = reasons.length === 0 ? '' : `: ${reasons.slice(0, MAX_LISTED_REASONS).join('; ')}${overflowText}`
+  return `Ceph reports ${status === 'unknown' ? 'an unknown health status' : status} in cluster ${cluster}${reasonsText}.`
 }
 
 function suppressionReason({ reasons }: CephHealth, context: ClusterContext): string | undefined {
@@ -85,14 +85,16 @@ function suppressionReason({ reasons }: CephHealth, context: ClusterContext): st
   return undefined
 }
 
-function isRemoved(context: ClusterContext): boolean {
-  if (!isUnsupported(context.model) || !isGuestListFresh(context)) return false
-  return !usesCeph(context.model) || context.known(cephOnOtherNode)[0]?.value.searchedAt !== undefined
+function isCephRemoved(context: ClusterContext): boolean {
+  if (!isCephUnsupported(context.model) || !isGuestListFresh(context)) return false
+  return !usesCeph(context.model) || context.known(cephFallbackReading)[0]?.value.searchedAt !== undefined
 }
 
 function describeResolution(_subject: string, context: ClusterContext): string {
-  if (isRemoved(context)) return 'Ceph is no longer configured.'
-  return healthOf(context)?.status === 'HEALTH_OK' ? 'Ceph is healthy again.' : 'Ceph now reports only a warning.'
+  if (isCephRemoved(context)) return 'Ceph is no longer configured.'
+  return getEffectiveHealth(context)?.status === 'HEALTH_OK'
+    ? 'Ceph is healthy again.'
+    : 'Ceph now reports only a warning.'
 }
 
 const FIRST_STEP = 'Run ceph health detail on a node.'
@@ -106,9 +108,9 @@ const cephWarning: CheckAlert = {
   forMs: 5 * MINUTE,
   keepFiringMs: 2 * MINUTE,
   expectedInPowerFailure: true,
-  summary: (what) => `Ceph reports a warning in ${what}`,
+  summary: (subjectName) => `Ceph reports a warning in ${subjectName}`,
   failing(context) {
-    const health = healthOf(context)
+    const health = getEffectiveHealth(context)
     if (health?.status !== 'HEALTH_WARN' && health?.status !== 'unknown') return []
     return [
       {
@@ -119,8 +121,8 @@ const cephWarning: CheckAlert = {
     ]
   },
   // Keep the warning open if the status has worsened to HEALTH_ERR.
-  isKnown: (context) => healthOf(context)?.status === 'HEALTH_OK' || isRemoved(context),
-  resolution: describeResolution,
+  isKnown: (context) => getEffectiveHealth(context)?.status === 'HEALTH_OK' || isCephRemoved(context),
+  describeResolution,
 }
 
 const cephError: CheckAlert = {
@@ -131,34 +133,38 @@ const cephError: CheckAlert = {
   forMs: MINUTE,
   keepFiringMs: 2 * MINUTE,
   expectedInPowerFailure: true,
-  summary: (what) => `Ceph reports an error in ${what}`,
+  summary: (subjectName) => `Ceph reports an error in ${subjectName}`,
   failing(context) {
-    const health = healthOf(context)
+    const health = getEffectiveHealth(context)
     return health?.status === 'HEALTH_ERR' ? [{ subject: '', sentence: describeHealth(health, context.source) }] : []
   },
-  isKnown: (context) => (healthOf(context)?.status ?? 'unknown') !== 'unknown' || isRemoved(context),
-  resolution: describeResolution,
+  isKnown: (context) => (getEffectiveHealth(context)?.status ?? 'unknown') !== 'unknown' || isCephRemoved(context),
+  describeResolution,
 }
 
-const LEVELS = { HEALTH_OK: 0, HEALTH_WARN: 1, HEALTH_ERR: 2, unknown: undefined }
+const HEALTH_METRIC_VALUES = { HEALTH_OK: 0, HEALTH_WARN: 1, HEALTH_ERR: 2, unknown: undefined }
 
 export const cephHealth: Check = {
   name: 'ceph',
   title: 'Ceph',
   area: 'storage',
   sections: ['ceph'],
-  readings: [cephOnOtherNode],
+  readings: [cephFallbackReading],
   applies: ({ model }) => model.ceph !== undefined,
   alerts: { PveCephWarning: cephWarning, PveCephError: cephError },
   metrics: {
     proxmox_watchdog_cluster_ceph_health: {
       help: "Ceph health (0 = healthy, 1 = warning, 2 = error), ignoring muted checks and the watchdog's own noout flag.",
       labels: [],
-      samples: (context) => samplesOf([healthOf(context)], (health) => [{}, health && LEVELS[health.status]]),
+      samples: (context) =>
+        buildMetricSamples([getEffectiveHealth(context)], (health) => [
+          {},
+          health && HEALTH_METRIC_VALUES[health.status],
+        ]),
     },
   },
   rows(context) {
-    const health = healthOf(context)
+    const health = getEffectiveHealth(context)
     return health === undefined
       ? []
       : [{ subject: '', name: 'Ceph', values: [{ label: 'State', text: health.status }] }]

@@ -1,17 +1,17 @@
-import { type At, elapsedMs } from '../../time.ts'
+import { elapsedMs, type Instant } from '../../time.ts'
 import { type Check, type CheckAlert, type ClusterContext, DAY, type Finding, MINUTE } from '../frame/check.ts'
 import type { JournalReading } from '../frame/reading.ts'
-import { samplesOf } from '../frame/subjects.ts'
+import { buildMetricSamples } from '../frame/subjects.ts'
 import type { Threshold } from '../frame/thresholds.ts'
-import { affectedSubjects, endsWhen, splitNodeSubject } from '../nodes/lasting-faults.ts'
+import { affectedSubjects, keepFiringUntil, splitNodeSubject } from '../nodes/persistent-faults.ts'
 import {
   type Disk,
-  diskChanges,
+  diskChangesReading,
   diskLabel,
-  diskListOf,
-  diskResolution,
+  diskResolutionMessage,
   disksReading,
   findDisk,
+  getLatestDiskList,
   isDiskReplaced,
   isSsd,
 } from './disk-list.ts'
@@ -20,24 +20,24 @@ const SSD_WEAR: Threshold = {
   key: 'ssdWear',
   unit: 'percent',
   default: 90,
-  per: ['node'],
+  scope: ['node'],
   describe: 'PveDiskWorn fires when an SSD has used more than this percentage of its rated life.',
 }
 const BAD_SECTORS: Threshold = {
   key: 'badSectors',
   unit: 'count',
   default: 0,
-  per: ['node'],
+  scope: ['node'],
   describe: 'PveDiskBadSectors fires when a disk has more than this number of pending or uncorrectable sectors.',
 }
 
 /** The latest message from smartd about one kind of fault on a disk. */
-type Report = {
+type SmartdReport = {
   readonly disk: string
   readonly kind: (typeof SMARTD_MESSAGES)[number][0]
   /** The text of the message, or undefined if smartd has since reported that the fault is gone. */
   readonly text?: string
-  readonly at: At
+  readonly at: Instant
 }
 
 /**
@@ -64,30 +64,32 @@ const MAX_REPORTS = 128
  * A report about a disk that Proxmox does not list expires after this long unless smartd repeats it, because the
  * watchdog cannot detect that such a disk was replaced.
  */
-const UNLISTED_REPORT_MS = 7 * DAY
+const UNLISTED_REPORT_TTL_MS = 7 * DAY
 /** A disk list must be this much newer than a report to be certain that the listing started after the report. */
 const LIST_MARGIN_MS = 2 * MINUTE
 
-const smartdReports: JournalReading<readonly Report[]> = {
+const smartdReportsReading: JournalReading<readonly SmartdReport[]> = {
   name: 'smartd',
-  matches: /smartd.*Device: |Linux version /,
+  linePattern: /smartd.*Device: |Linux version /,
   update(before = [], { identifier, message }, { now }) {
     // Discard the reports at boot, because disk names can change. Firing alerts stay open, because their descriptions
     // include the serial number.
     if (identifier === 'kernel' && message.startsWith('Linux version ')) return []
-    const [, path = '', brackets = '', words = ''] = /^Device: (\S+?)((?: \[[^\]]*\])*), (.*)$/.exec(message) ?? []
-    const found = SMARTD_MESSAGES.find(([, fault, over]) => fault.test(words) || over?.test(words))
-    if (identifier !== 'smartd' || found === undefined || TEMPERATURE_WARNING.test(words)) return before
-    const [kind, fault] = found
+    const [, path = '', brackets = '', detail = ''] = /^Device: (\S+?)((?: \[[^\]]*\])*), (.*)$/.exec(message) ?? []
+    const found = SMARTD_MESSAGES.find(
+      ([, faultPattern, clearPattern]) => faultPattern.test(detail) || clearPattern?.test(detail),
+    )
+    if (identifier !== 'smartd' || found === undefined || TEMPERATURE_WARNING.test(detail)) return before
+    const [kind, faultPattern] = found
     // The disks behind a RAID controller share its path, as in `/dev/bus/0 [megaraid_disk_03] [SAT]`.
     const name = /\[(\w+_disk_\w+)\]/.exec(brackets)?.[1] ?? path.slice(path.lastIndexOf('/') + 1)
     const disk = /^nvme\d+$/.test(name) ? `${name}n1` : name
-    const others = before.filter((each) => each.disk !== disk || each.kind !== kind)
-    return [...others, { disk, kind, text: fault.exec(words)?.[0].slice(0, 200), at: now }].slice(-MAX_REPORTS)
+    const others = before.filter((report) => report.disk !== disk || report.kind !== kind)
+    return [...others, { disk, kind, text: faultPattern.exec(detail)?.[0].slice(0, 200), at: now }].slice(-MAX_REPORTS)
   },
 }
 
-function disksOf(context: ClusterContext): (Disk & { readonly node: string; readonly subject: string })[] {
+function listDisks(context: ClusterContext): (Disk & { readonly node: string; readonly subject: string })[] {
   return context
     .known(disksReading)
     .flatMap(({ node, value }) => value.disks.map((disk) => ({ ...disk, node, subject: `${node}/${disk.name}` })))
@@ -97,33 +99,38 @@ function disksOf(context: ClusterContext): (Disk & { readonly node: string; read
 const isFailing = ({ type, failures }: Disk) => failures >= (type === 'nvme' ? 2 : 1)
 
 /** Reports whether the disk that had this name at time `at` has been replaced or removed. */
-function isDiskGone(context: ClusterContext, node: string, name: string, at: At, sentence?: string): boolean {
+function isDiskGone(context: ClusterContext, node: string, name: string, at: Instant, sentence?: string): boolean {
   if (isDiskReplaced(context, node, name, at, sentence)) return true
-  const list = diskListOf(context, node)
+  const list = getLatestDiskList(context, node)
   if (list?.disks.some((disk) => disk.name === name) === true) return false
   const wouldBeListed = list !== undefined && /^(?:sd[a-z]+|nvme\d+n\d+)$/.test(name)
-  return wouldBeListed ? elapsedMs(at, list.listedAt) > LIST_MARGIN_MS : elapsedMs(at, context.now) > UNLISTED_REPORT_MS
+  return wouldBeListed
+    ? elapsedMs(at, list.listedAt) > LIST_MARGIN_MS
+    : elapsedMs(at, context.now) > UNLISTED_REPORT_TTL_MS
 }
 
 /**
  * Reports whether the disk is an SSD whose SMART status has been read since `at`. That status takes precedence over an
  * earlier report from smartd.
  */
-function hasSmartStatusSince(context: ClusterContext, node: string, name: string, at: At): boolean {
+function hasSmartStatusSince(context: ClusterContext, node: string, name: string, at: Instant): boolean {
   const disk = findDisk(context, node, name)
-  const smartAt = diskListOf(context, node)?.smartAt ?? at
+  const smartAt = getLatestDiskList(context, node)?.smartAt ?? at
   return disk !== undefined && isSsd(disk) && disk.misses === 0 && elapsedMs(at, smartAt) > 0
 }
 
 /** Returns a finding for each disk that has smartd reports accepted by `matches`. */
-function reportedDisks(context: ClusterContext, matches: (report: Report, node: string) => boolean): Finding[] {
+function listSmartdFindings(
+  context: ClusterContext,
+  matches: (report: SmartdReport, node: string) => boolean,
+): Finding[] {
   return context.model.nodes.flatMap(({ name: node }) => {
-    const reports = (context.journal(smartdReports, node) ?? []).filter(
+    const reports = (context.journal(smartdReportsReading, node) ?? []).filter(
       (report) =>
         report.text !== undefined && matches(report, node) && !isDiskGone(context, node, report.disk, report.at),
     )
-    return [...Map.groupBy(reports, ({ disk }) => disk)].map(([disk, those]) => {
-      const texts = those.map(({ text }) => text).toSorted()
+    return [...Map.groupBy(reports, ({ disk }) => disk)].map(([disk, diskReports]) => {
+      const texts = diskReports.map(({ text }) => text).toSorted()
       return {
         subject: `${node}/${disk}`,
         sentence: `${diskLabel(context, node, disk)}: smartd reports "${texts.join('; ')}".`,
@@ -141,25 +148,28 @@ const diskFailing: CheckAlert = {
   keepFiringMs: 0,
   summary: (_, { node, disk }) => `Disk ${disk} on ${node} is failing`,
   failing(context) {
-    const asked = disksOf(context)
+    const polledFindings = listDisks(context)
       .filter(isFailing)
       .map(({ subject, node, name, health }) => ({
         subject,
         sentence: `${diskLabel(context, node, name)} reports SMART status ${health?.replace(/!$/, '')}.`,
       }))
-    const reported = reportedDisks(
+    const smartdFindings = listSmartdFindings(
       context,
       ({ kind, disk, at }, node) => kind === 'health' && !hasSmartStatusSince(context, node, disk, at),
     )
-    return [...asked, ...reported.filter(({ subject }) => !asked.some((finding) => finding.subject === subject))]
+    return [
+      ...polledFindings,
+      ...smartdFindings.filter(({ subject }) => !polledFindings.some((finding) => finding.subject === subject)),
+    ]
   },
   // smartd skips disks in standby, so the absence of new reports does not mean that the disk has recovered.
-  isKnown: endsWhen('PveDiskFailing', (context, { subject, since, sentence }) => {
+  isKnown: keepFiringUntil('PveDiskFailing', (context, { subject, since, sentence }) => {
     const [node, name] = splitNodeSubject(subject)
     const hasPassed = hasSmartStatusSince(context, node, name, since) && findDisk(context, node, name)?.failures === 0
     return hasPassed || isDiskGone(context, node, name, since, sentence)
   }),
-  resolution: diskResolution('PveDiskFailing', 'passes its SMART check again'),
+  describeResolution: diskResolutionMessage('PveDiskFailing', 'passes its SMART check again'),
 }
 
 const badSectors: CheckAlert = {
@@ -172,23 +182,26 @@ const badSectors: CheckAlert = {
   keepFiringMs: 0,
   summary: (_, { node, disk }) => `Disk ${disk} on ${node} has bad sectors`,
   failing: (context) =>
-    reportedDisks(context, ({ kind, disk, text = '' }, node) => {
+    listSmartdFindings(context, ({ kind, disk, text = '' }, node) => {
       // The firmware of some SSDs briefly reports a single pending sector every few days.
       const isSsdQuirk = kind === 'pending' && isSsd(findDisk(context, node, disk) ?? { type: '' })
-      const tolerated = Math.max(context.threshold(BAD_SECTORS, { node }), Number(isSsdQuirk))
-      return kind === 'self-test' || (kind !== 'health' && Number.parseInt(text, 10) > tolerated)
+      const limit = Math.max(context.threshold(BAD_SECTORS, { node }), Number(isSsdQuirk))
+      return kind === 'self-test' || (kind !== 'health' && Number.parseInt(text, 10) > limit)
     }),
-  isKnown: endsWhen('PveDiskBadSectors', (context, { subject, since, sentence }) => {
+  isKnown: keepFiringUntil('PveDiskBadSectors', (context, { subject, since, sentence }) => {
     const [node, name] = splitNodeSubject(subject)
-    const reports = context.journal(smartdReports, node)?.filter(({ disk, kind }) => disk === name && kind !== 'health')
+    const reports = context
+      .journal(smartdReportsReading, node)
+      ?.filter(({ disk, kind }) => disk === name && kind !== 'health')
     // After a restart, the alert's description is the only record of which faults smartd still has to clear.
-    const quoted = (sentence ?? '').split(/"|; /)
-    const isWithdrawn = SMARTD_MESSAGES.every(
-      ([kind, fault]) => !quoted.some((text) => fault.test(text)) || reports?.some((each) => each.kind === kind),
+    const quotedMessages = (sentence ?? '').split(/"|; /)
+    const areFaultsCleared = SMARTD_MESSAGES.every(
+      ([kind, faultPattern]) =>
+        !quotedMessages.some((text) => faultPattern.test(text)) || reports?.some((report) => report.kind === kind),
     )
-    return (Boolean(reports?.length) && isWithdrawn) || isDiskGone(context, node, name, since, sentence)
+    return (Boolean(reports?.length) && areFaultsCleared) || isDiskGone(context, node, name, since, sentence)
   }),
-  resolution: diskResolution('PveDiskBadSectors', 'no longer exceeds the bad sector threshold'),
+  describeResolution: diskResolutionMessage('PveDiskBadSectors', 'no longer exceeds the bad sector threshold'),
 }
 
 const diskWorn: CheckAlert = {
@@ -200,7 +213,7 @@ const diskWorn: CheckAlert = {
   keepFiringMs: 0,
   summary: (_, { node, disk }) => `SSD ${disk} on ${node} is worn out`,
   failing: (context) =>
-    disksOf(context)
+    listDisks(context)
       .filter(({ node, wearPercent = 0 }) => wearPercent > context.threshold(SSD_WEAR, { node }))
       .map(({ subject, node, name, wearPercent = 0 }) => ({
         subject,
@@ -208,10 +221,10 @@ const diskWorn: CheckAlert = {
       })),
   isKnown(context, subject) {
     const [node, name] = splitNodeSubject(subject)
-    if (!context.model.nodes.some((each) => each.name === node)) return context.model.trusted
+    if (!context.model.nodes.some((candidate) => candidate.name === node)) return context.model.trusted
     return context.read(disksReading, node).state !== 'unknown' && (findDisk(context, node, name)?.misses ?? 0) === 0
   },
-  resolution: diskResolution('PveDiskWorn', 'no longer exceeds the wear threshold'),
+  describeResolution: diskResolutionMessage('PveDiskWorn', 'no longer exceeds the wear threshold'),
 }
 
 const MODELS_WITHOUT_SMART = /qemu|vmware|vbox|virtual|logical.volume|perc|raid|flash|usb|sd.?card|reader|unknown/i
@@ -229,12 +242,12 @@ export const diskHealth: Check = {
   title: 'Disks',
   area: 'storage',
   readings: [disksReading],
-  journals: [smartdReports, diskChanges],
+  journals: [smartdReportsReading, diskChangesReading],
   thresholds: [SSD_WEAR, BAD_SECTORS],
   alerts: { PveDiskFailing: diskFailing, PveDiskBadSectors: badSectors, PveDiskWorn: diskWorn },
   applies: () => true,
   unwatched: (context) =>
-    disksOf(context)
+    listDisks(context)
       .filter((disk) => disk.misses > 1 && !lacksSmart(disk))
       .map(({ node, name }) => ({
         node,
@@ -247,24 +260,27 @@ export const diskHealth: Check = {
       labels: ['node', 'disk'],
       samples(context) {
         const failing = affectedSubjects(context, 'PveDiskFailing', diskFailing)
-        return samplesOf([...new Set([...disksOf(context).map(({ subject }) => subject), ...failing])], (subject) => {
-          const [node, disk] = splitNodeSubject(subject)
-          return [{ node, disk }, failing.includes(subject)]
-        })
+        return buildMetricSamples(
+          [...new Set([...listDisks(context).map(({ subject }) => subject), ...failing])],
+          (subject) => {
+            const [node, disk] = splitNodeSubject(subject)
+            return [{ node, disk }, failing.includes(subject)]
+          },
+        )
       },
     },
     proxmox_watchdog_cluster_disk_wear_ratio: {
       help: "Fraction of the SSD's rated life that has been used. Can exceed 1.",
       labels: ['node', 'disk'],
       samples: (context) =>
-        samplesOf(disksOf(context), ({ node, name, wearPercent }) => [
+        buildMetricSamples(listDisks(context), ({ node, name, wearPercent }) => [
           { node, disk: name },
           wearPercent === undefined ? undefined : wearPercent / 100,
         ]),
     },
   },
   rows: (context) =>
-    disksOf(context).map((disk) => ({
+    listDisks(context).map((disk) => ({
       subject: disk.subject,
       name: `${disk.name} on ${disk.node}`,
       values: [
@@ -274,7 +290,7 @@ export const diskHealth: Check = {
           text:
             disk.misses > 0
               ? 'unknown'
-              : (disk.health ?? (context.clues.ignoresJournals ? 'not checked' : 'monitored by smartd')),
+              : (disk.health ?? (context.evidence.ignoresJournals ? 'not checked' : 'monitored by smartd')),
         },
         ...(disk.wearPercent === undefined ? [] : [{ label: 'Wear', ratio: disk.wearPercent / 100 }]),
       ],

@@ -1,9 +1,9 @@
-import type { CheckAlertName } from '../../alert-catalog/own-types.ts'
-import { maybeNumber, maybeText, number, type Row, row, rows, text } from '../../loose.ts'
-import { type At, elapsedMs, later } from '../../time.ts'
+import type { CheckAlertName } from '../../alert-catalog/built-in-types.ts'
+import { asRow, asRows, asText, maybeNumber, maybeText, numberOrZero, type Row } from '../../lenient-parse.ts'
+import { addMs, elapsedMs, type Instant } from '../../time.ts'
 import { type CheckAlert, type ClusterContext, MINUTE } from '../frame/check.ts'
 import { get, type JournalReading, type ReadContext, type Reading, type ReadSteps, tryGet } from '../frame/reading.ts'
-import { isNodeRemoved, splitNodeSubject } from '../nodes/lasting-faults.ts'
+import { isNodeRemoved, splitNodeSubject } from '../nodes/persistent-faults.ts'
 import { hasLvmStorage } from './thin-pools.ts'
 
 // Proxmox runs smartctl without checking for standby, so it wakes every disk that it queries (pve-storage,
@@ -19,7 +19,7 @@ export type Disk = {
   /** `unknown` for most virtual disks and for disks in USB enclosures. */
   readonly wwn: string
   /** When this disk replaced another disk with the same name. */
-  readonly replacedAt?: At
+  readonly replacedAt?: Instant
   /** The SMART status, or undefined if it was not read. */
   readonly health?: string
   /** The number of consecutive readings in which the status was bad. */
@@ -34,20 +34,20 @@ export type DiskList = {
   readonly disks: readonly Disk[]
   /** For each name that is no longer listed, the last disk that had it. */
   readonly removed: readonly Disk[]
-  readonly listedAt: At
-  readonly smartAt: At
+  readonly listedAt: Instant
+  readonly smartAt: Instant
 }
 
 const SMART_INTERVAL_MS = 30 * MINUTE
-const GOOD_HEALTH = new Set(['PASSED', 'OK'])
+const HEALTHY_SMART_STATUSES = new Set(['PASSED', 'OK'])
 /**
  * The statuses that carry no information about the disk's health. Proxmox also reports `UNKNOWN` whenever smartctl
  * fails.
  */
-const UNKNOWN_HEALTH = new Set(['UNKNOWN', 'SMART Disabled'])
+const UNKNOWN_SMART_STATUSES = new Set(['UNKNOWN', 'SMART Disabled'])
 
 /** The ATA attributes whose normalized value is the remaining life in percent, ordered from most to least reliable. */
-const LIFE_ATTRIBUTES = [
+const REMAINING_LIFE_ATTRIBUTES = [
   /Media_Wearout_Indicator/,
   /SSD_Life_Left/,
   /Wear_Leveling_Count/,
@@ -64,7 +64,7 @@ export const isSsd = ({ type }: Pick<Disk, 'type'>) => type === 'ssd' || type ==
 export const disksReading: Reading<DiskList> = {
   name: 'disks',
   what: 'the disks',
-  per: 'node',
+  scope: 'node',
   // Most runs of this reading send no request. The interval is short only so that a bad result is confirmed quickly.
   everyMs: 5 * MINUTE,
   isSlow: true,
@@ -73,22 +73,22 @@ export const disksReading: Reading<DiskList> = {
   needs: [{ path: '/', anyOf: ['Sys.Audit'], below: false }],
   *read(context) {
     const { node, now, previous } = context
-    const before = previous?.disks ?? []
-    const changedAt = changeSinceListing(context)
-    const isUnconfirmed = before.some(({ failures, misses }) => failures === 1 || misses === 1)
+    const previousDisks = previous?.disks ?? []
+    const changedAt = findChangeSinceListing(context)
+    const isUnconfirmed = previousDisks.some(({ failures, misses }) => failures === 1 || misses === 1)
     const isRecent = previous !== undefined && elapsedMs(previous.smartAt, now) < SMART_INTERVAL_MS
     if (isRecent && changedAt === undefined && !isUnconfirmed) return previous
-    const kept = changedAt === undefined && (yield* canReuseDiskList(context)) ? previous : undefined
+    const reusedList = changedAt === undefined && (yield* canReuseDiskList(context)) ? previous : undefined
     const entries =
-      kept?.disks.map((disk): Row => ({ ...identityOf(disk), devpath: disk.name })) ??
-      rows(yield* get('/nodes/{node}/disks/list', { node, skipsmart: 1 }))
+      reusedList?.disks.map((disk): Row => ({ ...parseDiskIdentity(disk), devpath: disk.name })) ??
+      asRows(yield* get('/nodes/{node}/disks/list', { node, skipsmart: 1 }))
     if (entries === undefined) return undefined
     const disks: Disk[] = []
     for (const entry of entries) disks.push(yield* readDisk(entry, context, changedAt ?? now))
-    const removed = [...before, ...(previous?.removed ?? [])].filter(
+    const removed = [...previousDisks, ...(previous?.removed ?? [])].filter(
       ({ name }) => !disks.some((disk) => disk.name === name),
     )
-    return { disks, removed, listedAt: kept?.listedAt ?? now, smartAt: now }
+    return { disks, removed, listedAt: reusedList?.listedAt ?? now, smartAt: now }
   },
 }
 
@@ -97,9 +97,9 @@ export const disksReading: Reading<DiskList> = {
  * drivers/nvme/). "Synchronizing SCSI cache" must not match, because the kernel also logs it when it puts a disk to
  * sleep.
  */
-export const diskChanges: JournalReading<At> = {
+export const diskChangesReading: JournalReading<Instant> = {
   name: 'disk-changes',
-  matches:
+  linePattern:
     /\] Attached SCSI |: detaching \(SCSI |: removing handle\(|Synchronize Cache\(\d+\) failed: .*DID_(?:BAD_TARGET|NO_CONNECT|ERROR)|nvme\d+: pci function/,
   update: (before, { identifier }, { now }) => (identifier === 'kernel' ? now : before),
 }
@@ -108,10 +108,10 @@ export const diskChanges: JournalReading<At> = {
  * Returns the time of a boot or a disk change that happened after the disks were last listed, if any. Either event can
  * change the disk names.
  */
-function changeSinceListing({ clusters, node, previous, journal }: ReadContext<DiskList>): At | undefined {
-  const own = clusters[0]?.nodes.find(({ name }) => name === node)?.own
-  const bootedAt = own && later(own.at, -own.value.uptimeS * 1000)
-  return [bootedAt, journal?.(diskChanges)].find((at) => at && previous && elapsedMs(previous.listedAt, at) > 0)
+function findChangeSinceListing({ clusters, node, previous, journal }: ReadContext<DiskList>): Instant | undefined {
+  const nodeStatus = clusters[0]?.nodes.find(({ name }) => name === node)?.own
+  const bootedAt = nodeStatus && addMs(nodeStatus.at, -nodeStatus.value.uptimeS * 1000)
+  return [bootedAt, journal?.(diskChangesReading)].find((at) => at && previous && elapsedMs(previous.listedAt, at) > 0)
 }
 
 /**
@@ -123,56 +123,59 @@ function* canReuseDiskList({ clusters, node, now, previous }: ReadContext<DiskLi
   if (previous.disks.some(({ failures, misses }) => failures > 0 || misses === 1)) return false
   // Fetch the uptime again, because the polled value may predate a reboot. After a reboot, an SSD's name may belong to
   // a spinning disk.
-  const uptimeS = number(row(yield* get('/nodes/{node}/status', { node }))?.uptime)
+  const uptimeS = numberOrZero(asRow(yield* get('/nodes/{node}/status', { node }))?.uptime)
   return uptimeS * 1000 > elapsedMs(previous.listedAt, now)
 }
 
-function identityOf({ type, model, serial, wwn }: Row) {
-  return { type: text(type), model: text(model), serial: text(serial), wwn: text(wwn) }
+function parseDiskIdentity({ type, model, serial, wwn }: Row) {
+  return { type: asText(type), model: asText(model), serial: asText(serial), wwn: asText(wwn) }
 }
 
-function* readDisk(entry: Row, { node, previous }: ReadContext<DiskList>, changedAt: At): ReadSteps<Disk> {
-  const name = text(entry.devpath).replace(/^\/dev\//, '')
-  const identity = { name, ...identityOf(entry) }
-  const atName = [...(previous?.disks ?? []), ...(previous?.removed ?? [])].find((disk) => disk.name === name)
-  const before = atName?.serial === identity.serial ? atName : undefined
-  const answer = isSsd(identity)
+function* readDisk(entry: Row, { node, previous }: ReadContext<DiskList>, changedAt: Instant): ReadSteps<Disk> {
+  const name = asText(entry.devpath).replace(/^\/dev\//, '')
+  const identity = { name, ...parseDiskIdentity(entry) }
+  const sameNameDisk = [...(previous?.disks ?? []), ...(previous?.removed ?? [])].find((disk) => disk.name === name)
+  const previousDisk = sameNameDisk?.serial === identity.serial ? sameNameDisk : undefined
+  const response = isSsd(identity)
     ? yield* tryGet('/nodes/{node}/disks/smart', { node, disk: `/dev/${name}` })
     : undefined
-  const smart = (answer?.ok === true ? row(answer.value) : undefined) ?? entry
+  const smart = (response?.ok === true ? asRow(response.value) : undefined) ?? entry
   const status = maybeText(smart.health)
-  const health = status === undefined || UNKNOWN_HEALTH.has(status) ? undefined : status
-  const lifeLeft = maybeNumber(smart.wearout) ?? lifeLeftOf(rows(smart.attributes) ?? [])
-  const failures = before?.failures ?? 0
+  const health = status === undefined || UNKNOWN_SMART_STATUSES.has(status) ? undefined : status
+  const remainingLifePercent = maybeNumber(smart.wearout) ?? parseRemainingLife(asRows(smart.attributes) ?? [])
+  const failures = previousDisk?.failures ?? 0
   return {
     ...identity,
-    replacedAt: atName === undefined || before !== undefined ? before?.replacedAt : changedAt,
+    replacedAt: sameNameDisk === undefined || previousDisk !== undefined ? previousDisk?.replacedAt : changedAt,
     // Keep the last results of a disk that stops responding, so that its alerts stay open.
-    health: health ?? before?.health,
-    failures: health === undefined ? failures && failures + 1 : GOOD_HEALTH.has(health) ? 0 : failures + 1,
-    misses: health === undefined && isSsd(identity) ? (before?.misses ?? 0) + 1 : 0,
-    wearPercent: lifeLeft === undefined ? before?.wearPercent : Math.max(0, 100 - lifeLeft),
+    health: health ?? previousDisk?.health,
+    failures: health === undefined ? failures && failures + 1 : HEALTHY_SMART_STATUSES.has(health) ? 0 : failures + 1,
+    misses: health === undefined && isSsd(identity) ? (previousDisk?.misses ?? 0) + 1 : 0,
+    wearPercent:
+      remainingLifePercent === undefined ? previousDisk?.wearPercent : Math.max(0, 100 - remainingLifePercent),
   }
 }
 
-function lifeLeftOf(attributes: readonly Row[]): number | undefined {
+function parseRemainingLife(attributes: readonly Row[]): number | undefined {
   const usable = attributes.filter(({ id }) => maybeNumber(id) !== AMBIGUOUS_ATTRIBUTE_ID)
-  const [found] = LIFE_ATTRIBUTES.flatMap((pattern) => usable.filter(({ name }) => pattern.test(text(name))))
+  const [found] = REMAINING_LIFE_ATTRIBUTES.flatMap((pattern) =>
+    usable.filter(({ name }) => pattern.test(asText(name))),
+  )
   const value = maybeNumber(found?.normalized ?? found?.value)
   // Some firmware versions of the Kingston A400 count the normalized value up, and report the remaining life in the raw
   // value.
-  const raw = number(found?.raw)
+  const raw = numberOrZero(found?.raw)
   return found?.name === 'SSD_Life_Left' && value === 100 - raw ? Math.max(value, raw) : value
 }
 
 /** Returns the most recent list of a node's disks, even if it is stale. */
-export function diskListOf(context: ClusterContext, node: string): DiskList | undefined {
-  const read = context.read(disksReading, node)
-  return read.state === 'known' ? read.value : read.state === 'unknown' ? read.last?.value : undefined
+export function getLatestDiskList(context: ClusterContext, node: string): DiskList | undefined {
+  const result = context.read(disksReading, node)
+  return result.state === 'known' ? result.value : result.state === 'unknown' ? result.last?.value : undefined
 }
 
 export function findDisk(context: ClusterContext, node: string, name: string): Disk | undefined {
-  return diskListOf(context, node)?.disks.find((disk) => disk.name === name)
+  return getLatestDiskList(context, node)?.disks.find((disk) => disk.name === name)
 }
 
 /**
@@ -187,7 +190,13 @@ export function diskLabel(context: ClusterContext, node: string, name: string): 
  * Reports whether a different disk now has this name: either the disk was replaced after `at`, or its serial number
  * differs from the one in the alert's description.
  */
-export function isDiskReplaced(context: ClusterContext, node: string, name: string, at: At, sentence = ''): boolean {
+export function isDiskReplaced(
+  context: ClusterContext,
+  node: string,
+  name: string,
+  at: Instant,
+  sentence = '',
+): boolean {
   if (isNodeRemoved(context, node)) return true
   const disk = findDisk(context, node, name)
   if (disk?.replacedAt !== undefined && elapsedMs(at, disk.replacedAt) > 0) return true
@@ -195,17 +204,18 @@ export function isDiskReplaced(context: ClusterContext, node: string, name: stri
 }
 
 /**
- * Builds the function that describes how a disk alert ended. `recovered` is the text for a disk that is still present.
+ * Builds the function that describes how a disk alert ended. `recoveredText` is the text for a disk that is still present.
  */
-export function diskResolution(alert: CheckAlertName, recovered: string): CheckAlert['resolution'] {
+export function diskResolutionMessage(alert: CheckAlertName, recoveredText: string): CheckAlert['describeResolution'] {
   return (subject, context) => {
     const [node, name] = splitNodeSubject(subject)
-    const { since = context.now, sentence } = context.open(alert).find((each) => each.subject === subject) ?? {}
+    const { since = context.now, sentence } =
+      context.open(alert).find((openAlert) => openAlert.subject === subject) ?? {}
     const disk = findDisk(context, node, name)
     if (disk === undefined)
       return `Disk ${name} is not listed on ${node}, and its fault is no longer reported. If you did not remove the disk, it may have failed completely.`
     return isDiskReplaced(context, node, name, since, sentence)
       ? `Disk ${name} on ${node} has been replaced by a different disk (${disk.model}, serial ${disk.serial}).`
-      : `${diskLabel(context, node, name)} ${recovered}.`
+      : `${diskLabel(context, node, name)} ${recoveredText}.`
   }
 }

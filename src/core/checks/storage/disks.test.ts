@@ -1,10 +1,10 @@
 import { describe, expect, test } from 'vitest'
 import { buildClusterModel } from '../../cluster/model.ts'
 import { ago, buildClusterViews, storage } from '../../cluster/testing/lab.ts'
-import type { At } from '../../time.ts'
-import { judge, readWith, type Scene } from '../testing/scene.ts'
+import type { Instant } from '../../time.ts'
+import { type CheckScenario, evaluateCheck, runReadingWithResponses } from '../testing/scenario.ts'
 import { diskHealth } from './disk-health.ts'
-import { type DiskList, diskChanges, disksReading } from './disk-list.ts'
+import { type DiskList, diskChangesReading, disksReading } from './disk-list.ts'
 import { diskErrors } from './io-errors.ts'
 
 const LIST = '/nodes/pve1/disks/list?skipsmart=1'
@@ -17,7 +17,7 @@ const HDD = entry('sda', 'hdd')
 
 const STATUS = '/nodes/pve1/status'
 
-type Poll = { agoS?: number; previous?: DiskList; uptimeS?: number; hasLvm?: boolean; changedAt?: At }
+type Poll = { agoS?: number; previous?: DiskList; uptimeS?: number; hasLvm?: boolean; changedAt?: Instant }
 
 /** `uptimeS` is what the node answers. The uptime in the model is always long. */
 function poll(
@@ -29,7 +29,7 @@ function poll(
   const storages = hasLvm ? [storage('pve1', 'thin', { pluginType: 'lvmthin' })] : []
   const clusters = [buildClusterModel(buildClusterViews({ now, storages }), now)]
   const answers = { [LIST]: list, [SMART]: smart, [STATUS]: { uptime: uptimeS } }
-  const { asked, value } = readWith(disksReading, answers, {
+  const { asked, value } = runReadingWithResponses(disksReading, answers, {
     now,
     previous,
     clusters,
@@ -46,7 +46,7 @@ function history(type: string, ...answers: object[]): DiskList | undefined {
   return previous
 }
 
-const withDisks = (disks: DiskList | undefined, scene: Scene = {}): Scene => ({
+const withDisks = (disks: DiskList | undefined, scene: CheckScenario = {}): CheckScenario => ({
   readings: [[disksReading, 'pve1', disks]],
   ...scene,
 })
@@ -85,7 +85,7 @@ test.each([
   ['sd 2:0:0:0: [sda] Synchronizing SCSI cache', false],
   ['sd 6:0:0:0: [sdc] Synchronize Cache(10) failed: Result: hostbyte=DID_OK driverbyte=DRIVER_OK', false],
 ])('the kernel line "%s" is a reason to list the disks: %s', (line, isChange) => {
-  expect(diskChanges.matches.test(line)).toBe(isChange)
+  expect(diskChangesReading.linePattern.test(line)).toBe(isChange)
 })
 
 describe('SSDs', () => {
@@ -113,7 +113,7 @@ describe('SSDs', () => {
     ['the life left in the raw value', 'ssd', [attribute('231', 'SSD_Life_Left', 2, '98')], []],
     ['a new disk whose wear counts upwards', 'ssd', [attribute('230', 'Media_Wearout_Indicator', 1)], []],
   ])('SMART data with %s raises the right alerts', (_, type, answers, alerts) => {
-    expect(judge(diskHealth, withDisks(history(type, ...answers))).failing).toEqual(alerts)
+    expect(evaluateCheck(diskHealth, withDisks(history(type, ...answers))).failing).toEqual(alerts)
   })
 
   test.each([
@@ -122,17 +122,17 @@ describe('SSDs', () => {
   ])('an SSD in %s that has never reported its status raises the right alerts', (_, wwn, alerts) => {
     const list = [{ ...entry('sdb', 'ssd'), wwn }]
     const previous = poll(list, UNKNOWN, { agoS: 300 }).value
-    expect(judge(diskHealth, withDisks(poll(list, UNKNOWN, { previous }).value)).failing).toEqual(alerts)
+    expect(evaluateCheck(diskHealth, withDisks(poll(list, UNKNOWN, { previous }).value)).failing).toEqual(alerts)
   })
 
   test('a good SMART status from before the alert does not end it', () => {
     const { value } = poll([entry('sdb', 'ssd')], PASSED, { agoS: 1_000 })
-    expect(judge(diskHealth, withDisks(value, firing('PveDiskFailing', 'sdb'))).resolved).toEqual([])
+    expect(evaluateCheck(diskHealth, withDisks(value, firing('PveDiskFailing', 'sdb'))).resolved).toEqual([])
   })
 
   test('after a restart, the alert about an NVMe disk stays until the disk passes', () => {
     const resolved = (answer: object) =>
-      judge(diskHealth, withDisks(history('nvme', answer), firing('PveDiskFailing', 'sdb', 3_600))).resolved
+      evaluateCheck(diskHealth, withDisks(history('nvme', answer), firing('PveDiskFailing', 'sdb', 3_600))).resolved
     expect([FAILED, UNKNOWN, PASSED].map(resolved)).toEqual([[], [], FAILING])
   })
 })
@@ -140,7 +140,7 @@ describe('SSDs', () => {
 describe('smartd', () => {
   const smartd = (...messages: string[]) =>
     logged('smartd[66]', ...messages.map((each) => `Device: /dev/sda [SAT], ${each}`))
-  const judged = (scene: Scene, disks = [HDD]) => judge(diskHealth, withDisks(poll(disks).value, scene))
+  const judged = (scene: CheckScenario, disks = [HDD]) => evaluateCheck(diskHealth, withDisks(poll(disks).value, scene))
   const SECTORS = ['PveDiskBadSectors home/pve1/sda']
   const PENDING = '8 Currently unreadable (pending) sectors'
 
@@ -184,7 +184,7 @@ describe('smartd', () => {
 })
 
 describe('I/O errors', () => {
-  const judged = (scene: Scene) => judge(diskErrors, withDisks(poll([HDD]).value, scene))
+  const judged = (scene: CheckScenario) => evaluateCheck(diskErrors, withDisks(poll([HDD]).value, scene))
 
   test.each([
     ['I/O error, dev sda, sector 52488 op 0x0:(READ) flags 0x0', 'sda'],
@@ -204,14 +204,14 @@ describe('I/O errors', () => {
     expect([23, 25].map(resolved)).toEqual([0, 1])
   })
 
-  test.each<[string, Scene['clues']]>([
+  test.each<[string, CheckScenario['evidence']]>([
     ['the watchdog has restarted', { watchedSince: ago(60) }],
     ['the journal cannot be read', { journalErrors: { pve1: { code: 'timeout', sentence: 'No response.' } } }],
-  ])('an old alert about I/O errors does not end because %s', (_, clues) => {
-    expect(judged({ ...firing('PveDiskIoErrors', 'sda', 3 * 86_400), clues }).resolved).toEqual([])
+  ])('an old alert about I/O errors does not end because %s', (_, evidence) => {
+    expect(judged({ ...firing('PveDiskIoErrors', 'sda', 3 * 86_400), evidence }).resolved).toEqual([])
   })
 
   test('the kernel log is not shown as fine if journals are turned off', () => {
-    expect(judged({ clues: { ignoresJournals: true } }).result.state).toBe('not-applicable')
+    expect(judged({ evidence: { ignoresJournals: true } }).result.state).toBe('not-applicable')
   })
 })

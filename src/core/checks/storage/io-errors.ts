@@ -1,21 +1,27 @@
-import { type At, elapsedMs } from '../../time.ts'
+import { elapsedMs, type Instant } from '../../time.ts'
 import { type Check, type CheckAlert, type ClusterContext, HOUR } from '../frame/check.ts'
 import type { JournalReading } from '../frame/reading.ts'
-import { findNodeByName, samplesOf } from '../frame/subjects.ts'
+import { buildMetricSamples, findNodeByName } from '../frame/subjects.ts'
 import type { Threshold } from '../frame/thresholds.ts'
-import { endsWhen, hasBootedSince, isNodeRemoved, quietSince, splitNodeSubject } from '../nodes/lasting-faults.ts'
-import { diskLabel, diskResolution, findDisk, isDiskReplaced } from './disk-list.ts'
+import {
+  hasBootedSince,
+  isNodeRemoved,
+  keepFiringUntil,
+  quietPeriodStart,
+  splitNodeSubject,
+} from '../nodes/persistent-faults.ts'
+import { diskLabel, diskResolutionMessage, findDisk, isDiskReplaced } from './disk-list.ts'
 
-const IO_ERRORS_QUIET: Threshold = {
+const IO_ERROR_QUIET_PERIOD: Threshold = {
   key: 'ioErrorsQuiet',
   unit: 'duration',
   default: 24 * HOUR,
-  per: ['node'],
+  scope: ['node'],
   describe: 'How long a disk must go without I/O errors in the kernel log before PveDiskIoErrors resolves.',
 }
 
 /** `at` is the time of the disk's last error. */
-type DiskErrors = { readonly disk: string; readonly at: At }
+type LastDiskError = { readonly disk: string; readonly at: Instant }
 
 const MAX_DISKS = 64
 
@@ -24,32 +30,36 @@ const MAX_DISKS = 64
  * are excluded because they log errors whenever a backup or a migration removes one. Drives without a medium are
  * excluded too.
  */
-const IO_ERROR =
+const IO_ERROR_PATTERN =
   /(?:(?:I\/O|critical medium|critical target|timeout) error, dev|Buffer I\/O error on dev(?:ice)?) (nvme\d+(?:c\d+)?n\d+|mmcblk\d+|md\d+|[sv]d[a-z]+)/
 /** An error on any kind of device counts if it has made the file system read-only (Linux, fs/ext4/super.c). */
-const READ_ONLY = /^EXT4-fs \(([\w-]+)\): Remounting filesystem read-only/
+const READ_ONLY_REMOUNT_PATTERN = /^EXT4-fs \(([\w-]+)\): Remounting filesystem read-only/
 /** Errors for these commands are ignored, because a disk that does not support them rejects them with an error. */
 const OPTIONAL_COMMAND = /\((?:DISCARD|WRITE_ZEROES|WRITE_SAME|SECURE_ERASE)\)/
 
-const ioErrors: JournalReading<readonly DiskErrors[]> = {
+const ioErrorsReading: JournalReading<readonly LastDiskError[]> = {
   name: 'io-errors',
-  matches: / error(?:, | on )dev|Remounting filesystem read-only/,
+  linePattern: / error(?:, | on )dev|Remounting filesystem read-only/,
   update(before = [], { identifier, pid, message }, { now }) {
-    const disk = (IO_ERROR.exec(message) ?? READ_ONLY.exec(message))?.[1]?.replace(/^(nvme\d+)c\d+/, '$1')
+    const disk = (IO_ERROR_PATTERN.exec(message) ?? READ_ONLY_REMOUNT_PATTERN.exec(message))?.[1]?.replace(
+      /^(nvme\d+)c\d+/,
+      '$1',
+    )
     if (identifier !== 'kernel' || pid !== undefined || disk === undefined || OPTIONAL_COMMAND.test(message))
       return before
-    return [...before.filter((each) => each.disk !== disk), { disk, at: now }].slice(-MAX_DISKS)
+    return [...before.filter((entry) => entry.disk !== disk), { disk, at: now }].slice(-MAX_DISKS)
   },
 }
 
-function errorsOf(context: ClusterContext): (DiskErrors & { readonly node: string })[] {
+function listDiskErrors(context: ClusterContext): (LastDiskError & { readonly node: string })[] {
   return context.model.nodes.flatMap(({ name }) =>
-    (context.journal(ioErrors, name) ?? []).map((errors) => ({ ...errors, node: name })),
+    (context.journal(ioErrorsReading, name) ?? []).map((errors) => ({ ...errors, node: name })),
   )
 }
 
-function hasEnded(context: ClusterContext, node: string, disk: string, at: At, sentence?: string): boolean {
-  if (elapsedMs(quietSince(context, at), context.now) > context.threshold(IO_ERRORS_QUIET, { node })) return true
+function haveErrorsEnded(context: ClusterContext, node: string, disk: string, at: Instant, sentence?: string): boolean {
+  if (elapsedMs(quietPeriodStart(context, at), context.now) > context.threshold(IO_ERROR_QUIET_PERIOD, { node }))
+    return true
   // A disk that Proxmox does not list, such as an iSCSI disk, is reconnected at boot and often gets a new name.
   if (findDisk(context, node, disk) === undefined && hasBootedSince(context, node, at)) return true
   return isDiskReplaced(context, node, disk, at, sentence)
@@ -65,36 +75,39 @@ const diskIoErrors: CheckAlert = {
   expectedInPowerFailure: true,
   summary: (_, { node, disk }) => `Disk ${disk} on ${node} has I/O errors`,
   failing: (context) =>
-    errorsOf(context)
-      .filter(({ node, disk, at }) => !hasEnded(context, node, disk, at))
+    listDiskErrors(context)
+      .filter(({ node, disk, at }) => !haveErrorsEnded(context, node, disk, at))
       .map(({ node, disk }) => ({
         subject: `${node}/${disk}`,
         sentence: `${diskLabel(context, node, disk)} has had read or write failures: the kernel has logged I/O errors.`,
       })),
-  isKnown: endsWhen('PveDiskIoErrors', (context, { subject, since, sentence }) => {
+  isKnown: keepFiringUntil('PveDiskIoErrors', (context, { subject, since, sentence }) => {
     const [node, disk] = splitNodeSubject(subject)
     // The absence of new errors proves nothing while the node is offline or its journal cannot be read.
     if (findNodeByName(context.model, node)?.online !== true) return isNodeRemoved(context, node)
-    if (context.clues.journalErrors?.[node] !== undefined) return false
-    const last = context.journal(ioErrors, node)?.find((each) => each.disk === disk)
-    return hasEnded(context, node, disk, last?.at ?? since, sentence)
+    if (context.evidence.journalErrors?.[node] !== undefined) return false
+    const last = context.journal(ioErrorsReading, node)?.find((entry) => entry.disk === disk)
+    return haveErrorsEnded(context, node, disk, last?.at ?? since, sentence)
   }),
-  resolution: diskResolution('PveDiskIoErrors', 'has had no further I/O errors'),
+  describeResolution: diskResolutionMessage('PveDiskIoErrors', 'has had no further I/O errors'),
 }
 
 export const diskErrors: Check = {
   name: 'io-errors',
   title: 'I/O errors in the kernel log',
   area: 'storage',
-  journals: [ioErrors],
-  thresholds: [IO_ERRORS_QUIET],
+  journals: [ioErrorsReading],
+  thresholds: [IO_ERROR_QUIET_PERIOD],
   alerts: { PveDiskIoErrors: diskIoErrors },
   metrics: {
     proxmox_watchdog_cluster_disk_io_error_timestamp_seconds: {
       help: 'When the kernel last logged an I/O error on the disk; absent if there has been none since the watchdog started.',
       labels: ['node', 'disk'],
       samples: (context) =>
-        samplesOf(errorsOf(context), ({ node, disk, at }) => [{ node, disk }, Math.floor(at.wallMs / 1000)]),
+        buildMetricSamples(listDiskErrors(context), ({ node, disk, at }) => [
+          { node, disk },
+          Math.floor(at.wallMs / 1000),
+        ]),
     },
   },
 }

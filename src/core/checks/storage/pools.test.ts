@@ -1,10 +1,10 @@
 import { describe, expect, test } from 'vitest'
 import { buildClusterModel } from '../../cluster/model.ts'
-import { ago, buildClusterViews, NOW, nodeStatus, read, storage } from '../../cluster/testing/lab.ts'
-import type { Ceph } from '../../cluster/types.ts'
+import { ago, buildClusterViews, NOW, nodeStatus, storage, timedReading } from '../../cluster/testing/lab.ts'
+import type { CephStatus } from '../../cluster/types.ts'
 import { NOT_APPLICABLE } from '../frame/reading.ts'
-import { judge, Refusal, readWith, type Scene } from '../testing/scene.ts'
-import { cephHealth, cephOnOtherNode } from './ceph.ts'
+import { type CheckScenario, evaluateCheck, FailedRequest, runReadingWithResponses } from '../testing/scenario.ts'
+import { cephFallbackReading, cephHealth } from './ceph.ts'
 import { stoppedPools } from './stopped-pools.ts'
 import { storageAvailability } from './storage-inactive.ts'
 import { thinPools, thinPoolsReading } from './thin-pools.ts'
@@ -31,10 +31,10 @@ describe('ZFS pools', () => {
     ],
     ...pool,
   })
-  const judged = (details: unknown, scene: Scene = {}, health = 'ONLINE') => {
+  const judged = (details: unknown, scene: CheckScenario = {}, health = 'ONLINE') => {
     const answers = { '/nodes/pve1/disks/zfs': [{ name: 'tank', health }], '/nodes/pve1/disks/zfs/tank': details }
-    return judge(zfsPools, {
-      readings: [[zfsPoolsReading, 'pve1', readWith(zfsPoolsReading, answers).value]],
+    return evaluateCheck(zfsPools, {
+      readings: [[zfsPoolsReading, 'pve1', runReadingWithResponses(zfsPoolsReading, answers).value]],
       ...scene,
     })
   }
@@ -69,14 +69,14 @@ describe('ZFS pools', () => {
   })
 
   test('a pool whose members cannot be read is still judged by the list, is unwatched, and keeps its alerts', () => {
-    const refusal = new Refusal('server-error')
+    const refusal = new FailedRequest('server-error')
     expect(judged(refusal, {}, 'DEGRADED').failing).toEqual([DEGRADED, 'PveUnwatched home/pve1'])
     expect(judged(refusal, { open: firing('PveZfsPoolDegraded', 'home/pve1/tank') }).resolved).toEqual([])
   })
 
   test('a node that offers only the list of pools is judged by that', () => {
     const open = firing('PveZfsPoolDegraded', 'home/pve1/tank')
-    expect(judged(new Refusal('not-supported'), { open })).toMatchObject({ failing: [], resolved: [DEGRADED] })
+    expect(judged(new FailedRequest('not-supported'), { open })).toMatchObject({ failing: [], resolved: [DEGRADED] })
   })
 
   test('the alert about errors does not end while a new scrub is running', () => {
@@ -87,7 +87,7 @@ describe('ZFS pools', () => {
 
   test('the alert about a pool stays if the pool has vanished and its storage is inactive', () => {
     const resolved = (status: string) =>
-      judge(zfsPools, {
+      evaluateCheck(zfsPools, {
         cluster: { storages: [storage('pve1', 'tank', { pluginType: 'zfspool', status })] },
         readings: [[zfsPoolsReading, 'pve1', []]],
         open: firing('PveZfsPoolDegraded', 'home/pve1/tank'),
@@ -97,7 +97,7 @@ describe('ZFS pools', () => {
 
   test('a node without ZFS is not checked, but any other failure is an error', () => {
     const failWith = (words: string) =>
-      readWith(zfsPoolsReading, { '/nodes/pve1/disks/zfs': new Refusal('server-error', words) })
+      runReadingWithResponses(zfsPoolsReading, { '/nodes/pve1/disks/zfs': new FailedRequest('server-error', words) })
     expect(failWith('zfsutils-linux not installed').value).toBe(NOT_APPLICABLE)
     expect(failWith('got timeout').error).toBe('server-error')
   })
@@ -111,25 +111,28 @@ describe('thin pools', () => {
     [80, []],
   ])('a thin pool with little data and %i %% of metadata raises the right alerts', (used, alerts) => {
     const pool = { vg: 'pve', lv: 'data', lv_size: 100, used: 10, metadata_size: 100, metadata_used: used }
-    const { value } = readWith(thinPoolsReading, { [PATH]: [pool] })
-    expect(judge(thinPools, { readings: [[thinPoolsReading, 'pve1', value]] }).failing).toEqual(alerts)
+    const { value } = runReadingWithResponses(thinPoolsReading, { [PATH]: [pool] })
+    expect(evaluateCheck(thinPools, { readings: [[thinPoolsReading, 'pve1', value]] }).failing).toEqual(alerts)
   })
 
   test('the alert about a thin pool stays if the pool could not be activated and reports no usage', () => {
     const resolved = (used: number) => {
-      const { value } = readWith(thinPoolsReading, {
+      const { value } = runReadingWithResponses(thinPoolsReading, {
         [PATH]: [{ vg: 'pve', lv: 'data', metadata_size: 100, metadata_used: used }],
       })
       const open = firing('PveThinPoolMetadataFull', 'home/pve1/pve/data')
-      return judge(thinPools, { readings: [[thinPoolsReading, 'pve1', value]], open }).resolved.length
+      return evaluateCheck(thinPools, { readings: [[thinPoolsReading, 'pve1', value]], open }).resolved.length
     }
     expect([0, 10].map(resolved)).toEqual([0, 1])
   })
 
   test('a thin pool on a node without LVM storage is read again only if it holds data', () => {
     const asked = (dataRatio: number) =>
-      readWith(thinPoolsReading, { [PATH]: [] }, { previous: [{ name: 'pve/data', dataRatio, metadataRatio: 0.02 }] })
-        .asked
+      runReadingWithResponses(
+        thinPoolsReading,
+        { [PATH]: [] },
+        { previous: [{ name: 'pve/data', dataRatio, metadataRatio: 0.02 }] },
+      ).asked
     expect([0, 0.1].map(asked)).toEqual([[], [PATH]])
   })
 
@@ -138,8 +141,10 @@ describe('thin pools', () => {
       buildClusterViews({ storages: [storage('pve1', 'thin', { pluginType: 'lvmthin' })] }),
       NOW,
     )
-    expect(readWith(thinPoolsReading, { [PATH]: [] }, { previous: [] }).asked).toEqual([])
-    expect(readWith(thinPoolsReading, { [PATH]: [] }, { previous: [], clusters: [withLvm] }).asked).toEqual([PATH])
+    expect(runReadingWithResponses(thinPoolsReading, { [PATH]: [] }, { previous: [] }).asked).toEqual([])
+    expect(
+      runReadingWithResponses(thinPoolsReading, { [PATH]: [] }, { previous: [], clusters: [withLvm] }).asked,
+    ).toEqual([PATH])
   })
 })
 
@@ -149,25 +154,27 @@ describe('stopped pools', () => {
   const THIN = 'PvePoolStopped home/pve1/252:4'
 
   test.each(['out-of-data-space (queue IO)', 'read-only', 'fail'])('a thin pool in %s mode has stopped', (mode) => {
-    expect(judge(stoppedPools, { journal: kernel(thin('252:4', mode)) }).failing).toEqual([THIN])
+    expect(evaluateCheck(stoppedPools, { journal: kernel(thin('252:4', mode)) }).failing).toEqual([THIN])
   })
 
   test('the alert about a thin pool ends only when that pool is writable again, or the node has rebooted', () => {
-    const resolved = (scene: Scene) =>
-      judge(stoppedPools, { open: firing('PvePoolStopped', 'home/pve1/252:4'), ...scene }).resolved
+    const resolved = (scene: CheckScenario) =>
+      evaluateCheck(stoppedPools, { open: firing('PvePoolStopped', 'home/pve1/252:4'), ...scene }).resolved
     expect(resolved({})).toEqual([])
     expect(resolved({ journal: kernel(thin('252:9', 'write')) })).toEqual([])
     expect(resolved({ journal: kernel(thin('252:4', 'fail'), thin('252:4', 'write')) })).toEqual([THIN])
-    expect(resolved({ cluster: { view: { own: read(nodeStatus({ uptimeS: 60 })) } } })).toEqual([THIN])
+    expect(resolved({ cluster: { view: { own: timedReading(nodeStatus({ uptimeS: 60 })) } } })).toEqual([THIN])
   })
 
   test('a suspended ZFS pool counts as stopped until a later reading shows that it works', () => {
-    const poolIs = (health: string): Scene['readings'] => [[zfsPoolsReading, 'pve1', [{ name: 'tank', health }]]]
+    const poolIs = (health: string): CheckScenario['readings'] => [
+      [zfsPoolsReading, 'pve1', [{ name: 'tank', health }]],
+    ]
     const journal = kernel("WARNING: Pool 'tank' has encountered an uncorrectable I/O failure and has been suspended.")
     const open = firing('PvePoolStopped', 'home/pve1/tank')
-    expect(judge(stoppedPools, { journal, readings: poolIs('ONLINE') }).failing).toHaveLength(1)
-    expect(judge(stoppedPools, { open, readings: poolIs('SUSPENDED') }).resolved).toEqual([])
-    expect(judge(stoppedPools, { open, readings: poolIs('DEGRADED') }).resolved).toHaveLength(1)
+    expect(evaluateCheck(stoppedPools, { journal, readings: poolIs('ONLINE') }).failing).toHaveLength(1)
+    expect(evaluateCheck(stoppedPools, { open, readings: poolIs('SUSPENDED') }).resolved).toEqual([])
+    expect(evaluateCheck(stoppedPools, { open, readings: poolIs('DEGRADED') }).resolved).toHaveLength(1)
   })
 })
 
@@ -180,11 +187,11 @@ test('the storage of a Backup Server that may be off raises no alert, but that o
   }))
   const cluster = {
     storages: serverStorages.map((each) => storage('pve1', each.storage, { pluginType: 'pbs', status: 'inactive' })),
-    view: { backups: read({ jobs: [], notBackedUp: [], serverStorages }) },
+    view: { backups: timedReading({ jobs: [], notBackedUp: [], serverStorages }) },
   }
-  const clues = { serversThatMayBeOff: [{ host: 'vault.lan' }] }
+  const evidence = { intermittentBackupServers: [{ host: 'vault.lan' }] }
   const open = firing('PveStorageInactive', 'home/pve1/vault')
-  expect(judge(storageAvailability, { cluster, clues, open })).toMatchObject({
+  expect(evaluateCheck(storageAvailability, { cluster, evidence, open })).toMatchObject({
     failing: ['PveStorageInactive home/pve1/other'],
     resolved: ['PveStorageInactive home/pve1/vault'],
   })
@@ -194,8 +201,8 @@ describe('Ceph', () => {
   const NOOUT = 'OSDMAP_FLAGS: noout flag(s) set'
   const OSD_DOWN = 'OSD_DOWN: 1 osds down'
   const WARNING = ['PveCephWarning home']
-  const judged = (health: Ceph['health'], checks: string[], scene: Scene = {}, muted: string[] = []) =>
-    judge(cephHealth, { ...scene, cluster: { view: { ceph: read({ health, checks, muted }) } } })
+  const judged = (health: CephStatus['health'], checks: string[], scene: CheckScenario = {}, muted: string[] = []) =>
+    evaluateCheck(cephHealth, { ...scene, cluster: { view: { ceph: timedReading({ health, checks, muted }) } } })
 
   test("the alert gives Ceph's own reasons, without the muted ones", () => {
     expect(judged('HEALTH_ERR', ['OSD_FULL: 1 full osd(s)', OSD_DOWN], {}, ['OSD_DOWN']).observations).toMatchObject([
@@ -204,14 +211,14 @@ describe('Ceph', () => {
   })
 
   test("noout is left out only if it is the watchdog's own, and the only flag", () => {
-    const ours = { clues: { ownsNoout: true } }
+    const ours = { evidence: { ownsNoout: true } }
     expect(judged('HEALTH_WARN', [NOOUT], ours).failing).toEqual([])
     expect(judged('HEALTH_WARN', [NOOUT]).failing).toEqual(WARNING)
     expect(judged('HEALTH_WARN', ['OSDMAP_FLAGS: noout,norecover flag(s) set'], ours).failing).toEqual(WARNING)
   })
 
   test('the update of a node explains OSDs that are down, but not a full one', () => {
-    const updating = { clues: { nodesExpectedDown: ['pve2'] } }
+    const updating = { evidence: { nodesExpectedDown: ['pve2'] } }
     expect(judged('HEALTH_WARN', [OSD_DOWN], updating).failing).toEqual([])
     expect(judged('HEALTH_WARN', [OSD_DOWN, 'OSD_NEARFULL: 1 nearfull osd(s)'], updating).failing).toEqual(WARNING)
   })
@@ -226,7 +233,7 @@ describe('Ceph', () => {
   test('an alert ends when Ceph has been removed, but not while it merely does not respond', () => {
     const resolved = (code: 'not-supported' | 'timeout') => {
       const cluster = { view: { errors: { ceph: { code, sentence: 'No.', at: NOW } } } }
-      return judge(cephHealth, { cluster, open: firing('PveCephWarning', 'home') }).resolved
+      return evaluateCheck(cephHealth, { cluster, open: firing('PveCephWarning', 'home') }).resolved
     }
     expect([resolved('not-supported'), resolved('timeout')]).toEqual([WARNING, []])
   })
@@ -234,21 +241,24 @@ describe('Ceph', () => {
   test('if the node that is usually asked has no Ceph, another one is asked, but only if a storage uses Ceph', () => {
     const view = { errors: { ceph: { code: 'not-supported', sentence: 'No.', at: NOW } } } as const
     const cluster = { view, storages: [storage('pve1', 'pool', { pluginType: 'rbd' })] }
-    const look = (answers: Record<string, unknown>, previous?: object, spec: Scene['cluster'] = cluster) =>
-      readWith(cephOnOtherNode, answers, { clusters: [buildClusterModel(buildClusterViews(spec), NOW)], previous })
+    const look = (answers: Record<string, unknown>, previous?: object, spec: CheckScenario['cluster'] = cluster) =>
+      runReadingWithResponses(cephFallbackReading, answers, {
+        clusters: [buildClusterModel(buildClusterViews(spec), NOW)],
+        previous,
+      })
     const answers = { '/nodes/pve2/ceph/status': { health: { status: 'HEALTH_ERR' } } }
     const value = look(answers).value as object
-    expect(judge(cephHealth, { cluster, readings: [[cephOnOtherNode, '', value]] }).failing).toEqual([
+    expect(evaluateCheck(cephHealth, { cluster, readings: [[cephFallbackReading, '', value]] }).failing).toEqual([
       'PveCephError home',
     ])
-    expect(judge(cephHealth, { cluster, open: firing('PveCephError', 'home') }).resolved).toEqual([])
+    expect(evaluateCheck(cephHealth, { cluster, open: firing('PveCephError', 'home') }).resolved).toEqual([])
     expect(look(answers, value).asked).toEqual(Object.keys(answers))
     expect(look({}, look({}).value as object).asked).toEqual([])
     expect(look(answers, undefined, { view }).asked).toEqual([])
   })
 
   test('the check does not apply to a cluster without Ceph', () => {
-    expect(judge(cephHealth, { readings: [[cephOnOtherNode, '', {}]] })).toMatchObject({
+    expect(evaluateCheck(cephHealth, { readings: [[cephFallbackReading, '', {}]] })).toMatchObject({
       failing: [],
       result: { state: 'not-applicable' },
     })

@@ -1,15 +1,21 @@
-import { type At, elapsedMs } from '../../time.ts'
+import { elapsedMs, type Instant } from '../../time.ts'
 import { type Check, type CheckAlert, type ClusterContext, MINUTE } from '../frame/check.ts'
 import type { JournalReading } from '../frame/reading.ts'
-import { samplesOf } from '../frame/subjects.ts'
-import { affectedSubjects, endsWhen, hasBootedSince, isNodeRemoved, splitNodeSubject } from '../nodes/lasting-faults.ts'
+import { buildMetricSamples } from '../frame/subjects.ts'
+import {
+  affectedSubjects,
+  hasBootedSince,
+  isNodeRemoved,
+  keepFiringUntil,
+  splitNodeSubject,
+} from '../nodes/persistent-faults.ts'
 import { zfsPoolsReading } from './zfs-pools.ts'
 
 /**
  * The last mode that the kernel logged for a pool. The kernel identifies a thin pool only by its device number, such as
  * `252:4`.
  */
-type PoolMode = { readonly pool: string; readonly mode: string; readonly at: At }
+type PoolMode = { readonly pool: string; readonly mode: string; readonly at: Instant }
 
 const MAX_POOLS = 32
 /**
@@ -19,26 +25,27 @@ const MAX_POOLS = 32
 const READING_MARGIN_MS = 2 * MINUTE
 
 /** This message comes from drivers/md/dm-thin.c in Linux. */
-const THIN_MODE = /thin: (\d+:\d+): switching pool to ([a-z-]+)/
+const THIN_POOL_MODE_PATTERN = /thin: (\d+:\d+): switching pool to ([a-z-]+)/
 /** This message comes from module/zfs/zio.c in OpenZFS. */
-const ZFS_SUSPENDED = /Pool '([^']+)' has encountered an uncorrectable I\/O failure/
+const ZFS_SUSPENDED_PATTERN = /Pool '([^']+)' has encountered an uncorrectable I\/O failure/
 
-const MEANINGS: Readonly<Record<string, string>> = {
+const MODE_DESCRIPTIONS: Readonly<Record<string, string>> = {
   suspended: 'is suspended after an uncorrectable I/O failure',
   'out-of-data-space': 'has run out of space',
   'read-only': 'has become read-only, usually because its metadata is full or damaged',
   fail: 'has failed',
 }
 
-const poolModes: JournalReading<readonly PoolMode[]> = {
+const poolModesReading: JournalReading<readonly PoolMode[]> = {
   name: 'pool-modes',
-  matches: /switching pool to|uncorrectable I\/O failure|Linux version /,
+  linePattern: /switching pool to|uncorrectable I\/O failure|Linux version /,
   update(before = [], { identifier, pid, message }, { now }) {
     if (identifier !== 'kernel' || pid !== undefined) return before
     if (message.startsWith('Linux version ')) return []
-    const [, pool, mode = 'suspended'] = THIN_MODE.exec(message) ?? ZFS_SUSPENDED.exec(message) ?? []
+    const [, pool, mode = 'suspended'] =
+      THIN_POOL_MODE_PATTERN.exec(message) ?? ZFS_SUSPENDED_PATTERN.exec(message) ?? []
     if (pool === undefined) return before
-    return [...before.filter((each) => each.pool !== pool), { pool, mode, at: now }].slice(-MAX_POOLS)
+    return [...before.filter((entry) => entry.pool !== pool), { pool, mode, at: now }].slice(-MAX_POOLS)
   },
 }
 
@@ -49,11 +56,12 @@ const isThinPool = (pool: string) => /^\d/.test(pool)
  * Reports whether a pool that stopped at `stoppedAt` works again. ZFS logs nothing when it resumes a pool, so its
  * polled state is used instead.
  */
-function hasResumed(context: ClusterContext, node: string, pool: string, stoppedAt: At): boolean {
+function hasResumed(context: ClusterContext, node: string, pool: string, stoppedAt: Instant): boolean {
   if (hasBootedSince(context, node, stoppedAt) || isNodeRemoved(context, node)) return true
-  if (isThinPool(pool)) return context.journal(poolModes, node)?.find((each) => each.pool === pool)?.mode === 'write'
-  const read = context.read(zfsPoolsReading, node)
-  const last = read.state === 'unknown' ? read.last : read.state === 'known' ? read : undefined
+  if (isThinPool(pool))
+    return context.journal(poolModesReading, node)?.find((entry) => entry.pool === pool)?.mode === 'write'
+  const result = context.read(zfsPoolsReading, node)
+  const last = result.state === 'unknown' ? result.last : result.state === 'known' ? result : undefined
   if (last === undefined || elapsedMs(stoppedAt, last.at) < READING_MARGIN_MS) return false
   return last.value.every(({ name, health }) => name !== pool || health === 'ONLINE' || health === 'DEGRADED')
 }
@@ -72,31 +80,31 @@ const poolStopped: CheckAlert = {
   summary: (_, { node, pool }) => `${poolLabel(node, pool)} has stopped`,
   failing: (context) =>
     context.model.nodes.flatMap(({ name: node }) =>
-      (context.journal(poolModes, node) ?? [])
+      (context.journal(poolModesReading, node) ?? [])
         .filter(({ pool, at }) => !hasResumed(context, node, pool, at))
         .map(({ pool, mode }) => ({
           subject: `${node}/${pool}`,
-          sentence: `${poolLabel(node, pool)} ${MEANINGS[mode] ?? `is in ${mode} mode`}. Guests cannot write to it.`,
+          sentence: `${poolLabel(node, pool)} ${MODE_DESCRIPTIONS[mode] ?? `is in ${mode} mode`}. Guests cannot write to it.`,
         })),
     ),
-  isKnown: endsWhen('PvePoolStopped', (context, { subject, since }) =>
+  isKnown: keepFiringUntil('PvePoolStopped', (context, { subject, since }) =>
     hasResumed(context, ...splitNodeSubject(subject), since),
   ),
-  resolution: (subject) => `${poolLabel(...splitNodeSubject(subject))} is no longer reported as stopped.`,
+  describeResolution: (subject) => `${poolLabel(...splitNodeSubject(subject))} is no longer reported as stopped.`,
 }
 
 export const stoppedPools: Check = {
   name: 'stopped-pools',
   title: 'Stopped pools in the kernel log',
   area: 'storage',
-  journals: [poolModes],
+  journals: [poolModesReading],
   alerts: { PvePoolStopped: poolStopped },
   metrics: {
     proxmox_watchdog_cluster_pool_stopped: {
       help: 'Set to 1 for each ZFS or LVM thin pool that the kernel has reported as stopped; absent otherwise.',
       labels: ['node', 'pool'],
       samples: (context) =>
-        samplesOf(affectedSubjects(context, 'PvePoolStopped', poolStopped), (subject) => {
+        buildMetricSamples(affectedSubjects(context, 'PvePoolStopped', poolStopped), (subject) => {
           const [node, pool] = splitNodeSubject(subject)
           return [{ node, pool }, 1]
         }),

@@ -1,29 +1,29 @@
 import type { StorageModel } from '../../cluster/model-types.ts'
 import { type Check, type CheckAlert, type ClusterContext, MINUTE } from '../frame/check.ts'
-import { samplesOf } from '../frame/subjects.ts'
+import { buildMetricSamples } from '../frame/subjects.ts'
 import type { Threshold } from '../frame/thresholds.ts'
 import {
+  findStoragesBySubject,
   isActiveOrRemoved,
-  seriesOfStorage,
+  listStorageSeries,
   storageResolutionMessage,
-  storageSubjectOf,
-  storagesOfSubject,
+  toStorageSubject,
 } from './storages.ts'
 
 const STORAGE_FULL: Threshold = {
   key: 'storageFull',
   unit: 'percent',
   default: 90,
-  per: ['storage', 'node'],
+  scope: ['storage', 'node'],
   describe: 'PveStorageFull fires when storage usage exceeds this percentage.',
 }
 
 /** A shared storage has one limit for all nodes. */
-function limitOf({ storage, node, shared }: StorageModel, { threshold }: ClusterContext): number {
+function getUsageLimit({ storage, node, shared }: StorageModel, { threshold }: ClusterContext): number {
   return threshold(STORAGE_FULL, shared ? { storage } : { storage, node })
 }
 
-function usedRatioOf({ active, usedBytes, totalBytes }: StorageModel): number | undefined {
+function computeUsedRatio({ active, usedBytes, totalBytes }: StorageModel): number | undefined {
   return active === true && totalBytes > 0 ? usedBytes / totalBytes : undefined
 }
 
@@ -33,8 +33,8 @@ function usedRatioOf({ active, usedBytes, totalBytes }: StorageModel): number | 
  */
 function distinctStorages({ model }: ClusterContext): readonly StorageModel[] {
   const storages = new Map<string, StorageModel>()
-  for (const each of model.storages) {
-    if (storages.get(storageSubjectOf(each))?.active !== true) storages.set(storageSubjectOf(each), each)
+  for (const entry of model.storages) {
+    if (storages.get(toStorageSubject(entry))?.active !== true) storages.set(toStorageSubject(entry), entry)
   }
   return [...storages.values()]
 }
@@ -46,24 +46,24 @@ const storageFull: CheckAlert = {
   firstStep: 'Delete data that you no longer need, such as old snapshots and backups, or enlarge the storage.',
   forMs: 5 * MINUTE,
   keepFiringMs: 5 * MINUTE,
-  summary: (what) => `Storage ${what} is nearly full`,
+  summary: (subjectName) => `Storage ${subjectName} is nearly full`,
   failing: (context) =>
-    distinctStorages(context).flatMap((each) => {
-      const ratio = usedRatioOf(each) ?? 0
-      if (ratio <= limitOf(each, context) / 100) return []
-      const name = each.shared ? `Shared storage ${each.storage}` : `Storage ${each.storage} on ${each.node}`
+    distinctStorages(context).flatMap((entry) => {
+      const ratio = computeUsedRatio(entry) ?? 0
+      if (ratio <= getUsageLimit(entry, context) / 100) return []
+      const name = entry.shared ? `Shared storage ${entry.storage}` : `Storage ${entry.storage} on ${entry.node}`
       return [
         {
-          subject: storageSubjectOf(each),
+          subject: toStorageSubject(entry),
           sentence: `${name} is ${Math.floor(ratio * 100)} % full.`,
-          series: seriesOfStorage(context.model, storageSubjectOf(each)),
+          series: listStorageSeries(context.model, toStorageSubject(entry)),
         },
       ]
     }),
   isKnown: ({ model }, subject) => isActiveOrRemoved(model, subject),
-  resolution(subject, context) {
-    const [storage] = storagesOfSubject(context.model, subject)
-    const limit = storage === undefined ? STORAGE_FULL.default : limitOf(storage, context)
+  describeResolution(subject, context) {
+    const [storage] = findStoragesBySubject(context.model, subject)
+    const limit = storage === undefined ? STORAGE_FULL.default : getUsageLimit(storage, context)
     return storageResolutionMessage(`no longer over ${limit} % full`)(subject, context)
   },
 }
@@ -80,18 +80,21 @@ export const storageSpace: Check = {
       help: 'Fraction of storage capacity in use, from 0 to 1.',
       labels: ['node', 'storage'],
       samples: ({ model }) =>
-        samplesOf(model.storages, (each) => [{ node: each.node, storage: each.storage }, usedRatioOf(each)]),
+        buildMetricSamples(model.storages, (entry) => [
+          { node: entry.node, storage: entry.storage },
+          computeUsedRatio(entry),
+        ]),
     },
   },
   rows: (context) =>
-    distinctStorages(context).map((each) => {
-      const ratio = usedRatioOf(each)
+    distinctStorages(context).map((entry) => {
+      const ratio = computeUsedRatio(entry)
       const row = {
-        subject: storageSubjectOf(each),
-        name: each.shared ? each.storage : `${each.storage} on ${each.node}`,
+        subject: toStorageSubject(entry),
+        name: entry.shared ? entry.storage : `${entry.storage} on ${entry.node}`,
       }
-      const type = { label: 'Type', text: each.type }
+      const type = { label: 'Type', text: entry.type }
       if (ratio === undefined) return { ...row, state: 'unknown', values: [type] }
-      return { ...row, values: [type, { label: 'Used', ratio }, { label: 'Size', bytes: each.totalBytes }] }
+      return { ...row, values: [type, { label: 'Used', ratio }, { label: 'Size', bytes: entry.totalBytes }] }
     }),
 }

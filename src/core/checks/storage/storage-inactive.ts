@@ -1,8 +1,8 @@
 import type { StorageModel } from '../../cluster/model-types.ts'
-import { isOnServer } from '../../cluster/server-storages.ts'
+import { isOnBackupServer } from '../../cluster/server-storages.ts'
 import { type Check, type CheckAlert, type ClusterContext, type Finding, MINUTE } from '../frame/check.ts'
-import { samplesOf } from '../frame/subjects.ts'
-import { isActiveOrRemoved, seriesOfStorage, storageResolutionMessage, storagesOfSubject } from './storages.ts'
+import { buildMetricSamples } from '../frame/subjects.ts'
+import { findStoragesBySubject, isActiveOrRemoved, listStorageSeries, storageResolutionMessage } from './storages.ts'
 
 const storageInactive: CheckAlert = {
   severity: 'critical',
@@ -12,42 +12,46 @@ const storageInactive: CheckAlert = {
   forMs: 2 * MINUTE,
   keepFiringMs: MINUTE,
   expectedInPowerFailure: true,
-  summary: (what) => `Storage ${what} is not active`,
+  summary: (subjectName) => `Storage ${subjectName} is not active`,
   failing(context) {
     const { model } = context
-    const held = new Map<string, Finding>()
-    for (const each of model.storages) {
-      if (each.active !== false || mayBeOff(each, context)) continue
-      const everywhere = each.shared && storagesOfSubject(model, each.storage).every(({ active }) => active !== true)
-      const subject = everywhere ? each.storage : `${each.node}/${each.storage}`
-      const sentence = everywhere
-        ? `Shared storage ${each.storage} is inactive on every responding node.`
-        : `Storage ${each.storage} is inactive on ${each.node}.`
-      const those = everywhere ? storagesOfSubject(model, each.storage) : [each]
-      held.set(subject, {
+    const findings = new Map<string, Finding>()
+    for (const entry of model.storages) {
+      if (entry.active !== false || isOnMayBeOffServer(entry, context)) continue
+      const isInactiveEverywhere =
+        entry.shared && findStoragesBySubject(model, entry.storage).every(({ active }) => active !== true)
+      const subject = isInactiveEverywhere ? entry.storage : `${entry.node}/${entry.storage}`
+      const sentence = isInactiveEverywhere
+        ? `Shared storage ${entry.storage} is inactive on every responding node.`
+        : `Storage ${entry.storage} is inactive on ${entry.node}.`
+      const affectedStorages = isInactiveEverywhere ? findStoragesBySubject(model, entry.storage) : [entry]
+      findings.set(subject, {
         subject,
         sentence,
-        series: seriesOfStorage(model, subject),
-        suppressedBy: suppressionReason(each, those, context),
+        series: listStorageSeries(model, subject),
+        suppressedBy: suppressionReason(entry, affectedStorages, context),
       })
     }
-    return [...held.values()]
+    return [...findings.values()]
   },
   isKnown: (context, subject) => isActiveOrRemoved(context.model, subject) || isExempt(subject, context),
-  resolution: (subject, context) =>
+  describeResolution: (subject, context) =>
     storageResolutionMessage(
       isExempt(subject, context) ? 'on a Backup Server that is allowed to be offline' : 'active again',
     )(subject, context),
 }
 
-/** Reports whether the storage is on a Backup Server that is configured with `mayBeOff`. */
-function mayBeOff({ storage }: StorageModel, { model, clues }: ClusterContext): boolean {
-  const place = model.backups?.value.serverStorages?.find((each) => each.storage === storage)
-  return place !== undefined && clues.serversThatMayBeOff?.some((server) => isOnServer(place, server)) === true
+/** Reports whether the storage is on a Backup Server that is configured with `isOnMayBeOffServer`. */
+function isOnMayBeOffServer({ storage }: StorageModel, { model, evidence }: ClusterContext): boolean {
+  const serverStorage = model.backups?.value.serverStorages?.find((entry) => entry.storage === storage)
+  return (
+    serverStorage !== undefined &&
+    evidence.intermittentBackupServers?.some((server) => isOnBackupServer(serverStorage, server)) === true
+  )
 }
 
 function isExempt(subject: string, context: ClusterContext): boolean {
-  return storagesOfSubject(context.model, subject).some((each) => mayBeOff(each, context))
+  return findStoragesBySubject(context.model, subject).some((entry) => isOnMayBeOffServer(entry, context))
 }
 
 /**
@@ -59,18 +63,19 @@ const STORAGE_GRACE_S = 600
 /** Explains why a storage is expected to be inactive: its node is in maintenance, shutting down or booting. */
 function suppressionReason(
   { node, shared, type }: StorageModel,
-  those: readonly StorageModel[],
-  { model: { nodes, backups }, stops, clues }: ClusterContext,
+  affectedStorages: readonly StorageModel[],
+  { model: { nodes, backups }, stops, evidence }: ClusterContext,
 ): string | undefined {
-  if (type === 'pbs' && clues.serversThatMayBeOff?.length && backups?.value.serverStorages === undefined) {
+  if (type === 'pbs' && evidence.intermittentBackupServers?.length && backups?.value.serverStorages === undefined) {
     return 'The storage may be on a Backup Server that is intentionally powered off.'
   }
   const isStoppingOrBooting = (name: string): boolean =>
     stops[name] !== undefined ||
-    (nodes.find((each) => each.name === name)?.uptimeS ?? STORAGE_GRACE_S) < STORAGE_GRACE_S
-  if (those.every((each) => isStoppingOrBooting(each.node))) return `${node} is shutting down or has just booted.`
+    (nodes.find((entry) => entry.name === name)?.uptimeS ?? STORAGE_GRACE_S) < STORAGE_GRACE_S
+  if (affectedStorages.every((entry) => isStoppingOrBooting(entry.node)))
+    return `${node} is shutting down or has just booted.`
   if (shared) return undefined
-  const isExpectedDown = clues.nodesExpectedDown?.includes(node) === true
+  const isExpectedDown = evidence.nodesExpectedDown?.includes(node) === true
   return isExpectedDown || nodes.some(({ name, inMaintenance }) => name === node && inMaintenance)
     ? `${node} is in maintenance.`
     : undefined
@@ -86,7 +91,8 @@ export const storageAvailability: Check = {
     proxmox_watchdog_cluster_storage_active: {
       help: 'Whether the storage can be used on the node; absent if unknown.',
       labels: ['node', 'storage'],
-      samples: ({ model }) => samplesOf(model.storages, ({ node, storage, active }) => [{ node, storage }, active]),
+      samples: ({ model }) =>
+        buildMetricSamples(model.storages, ({ node, storage, active }) => [{ node, storage }, active]),
     },
   },
 }

@@ -1,11 +1,11 @@
 import type { ClusterModel } from '../../cluster/model-types.ts'
-import { number, rows, text } from '../../loose.ts'
+import { asRows, asText, numberOrZero } from '../../lenient-parse.ts'
 import { type Check, type CheckAlert, type ClusterContext, MINUTE } from '../frame/check.ts'
-import { isDataCurrent } from '../frame/judge.ts'
+import { isDataCurrent } from '../frame/evaluate.ts'
 import { get, type Reading } from '../frame/reading.ts'
-import { samplesOf } from '../frame/subjects.ts'
+import { buildMetricSamples } from '../frame/subjects.ts'
 import type { Threshold } from '../frame/thresholds.ts'
-import { splitNodeSubject } from '../nodes/lasting-faults.ts'
+import { splitNodeSubject } from '../nodes/persistent-faults.ts'
 
 /** `name` is `VG/LV`, such as `pve/data`. Proxmox reports a `metadataRatio` of 0 only for a pool that is not active. */
 type ThinPool = { readonly name: string; readonly dataRatio: number; readonly metadataRatio: number }
@@ -14,7 +14,7 @@ const THIN_METADATA_FULL: Threshold = {
   key: 'thinMetadataFull',
   unit: 'percent',
   default: 80,
-  per: ['node'],
+  scope: ['node'],
   describe: 'PveThinPoolMetadataFull fires when an LVM thin pool’s metadata usage exceeds this percentage.',
 }
 
@@ -23,13 +23,15 @@ const THIN_METADATA_FULL: Threshold = {
  * other nodes, an additional LVM command could wake a disk, because LVM reads the label of each physical volume.
  */
 export function hasLvmStorage(clusters: readonly ClusterModel[], node: string): boolean {
-  return clusters.some(({ storages }) => storages.some((each) => each.node === node && each.type.startsWith('lvm')))
+  return clusters.some(({ storages }) =>
+    storages.some((storage) => storage.node === node && storage.type.startsWith('lvm')),
+  )
 }
 
 export const thinPoolsReading: Reading<readonly ThinPool[]> = {
   name: 'lvmthin',
   what: 'the LVM thin pools',
-  per: 'node',
+  scope: 'node',
   everyMs: 10 * MINUTE,
   isSlow: true,
   isStored: true,
@@ -38,16 +40,17 @@ export const thinPoolsReading: Reading<readonly ThinPool[]> = {
     // The pool that the installer creates is often left behind, empty, after its storage has been removed.
     const isUnused = previous?.every(({ dataRatio }) => dataRatio === 0) === true
     if (isUnused && !hasLvmStorage(clusters, node)) return []
-    const ratio = (used: unknown, size: unknown) => (number(size) > 0 ? number(used) / number(size) : 0)
-    return rows(yield* get('/nodes/{node}/disks/lvmthin', { node }))?.map((pool) => ({
-      name: [text(pool.vg), text(pool.lv)].filter((part) => part !== '').join('/'),
+    const ratio = (used: unknown, size: unknown) =>
+      numberOrZero(size) > 0 ? numberOrZero(used) / numberOrZero(size) : 0
+    return asRows(yield* get('/nodes/{node}/disks/lvmthin', { node }))?.map((pool) => ({
+      name: [asText(pool.vg), asText(pool.lv)].filter((part) => part !== '').join('/'),
       dataRatio: ratio(pool.used, pool.lv_size),
       metadataRatio: ratio(pool.metadata_used, pool.metadata_size),
     }))
   },
 }
 
-function poolsOf(context: ClusterContext): (ThinPool & { readonly node: string; readonly subject: string })[] {
+function listThinPools(context: ClusterContext): (ThinPool & { readonly node: string; readonly subject: string })[] {
   return context
     .known(thinPoolsReading)
     .flatMap(({ node, value }) => value.map((pool) => ({ ...pool, node, subject: `${node}/${pool.name}` })))
@@ -63,7 +66,7 @@ const metadataFull: CheckAlert = {
   keepFiringMs: 0,
   summary: (_, { node, pool }) => `Thin pool ${pool} on ${node} is low on metadata space`,
   failing: (context) =>
-    poolsOf(context)
+    listThinPools(context)
       .filter(({ node, metadataRatio }) => metadataRatio * 100 > context.threshold(THIN_METADATA_FULL, { node }))
       .map(({ subject, name, node, metadataRatio }) => ({
         subject,
@@ -73,10 +76,10 @@ const metadataFull: CheckAlert = {
   // after the next boot.
   isKnown: (context, subject) =>
     isDataCurrent(thinPools, context, subject) &&
-    !poolsOf(context).some((pool) => pool.subject === subject && pool.metadataRatio === 0),
-  resolution(subject, context) {
+    !listThinPools(context).some((pool) => pool.subject === subject && pool.metadataRatio === 0),
+  describeResolution(subject, context) {
     const [node, name] = splitNodeSubject(subject)
-    const pool = poolsOf(context).find((each) => each.subject === subject)
+    const pool = listThinPools(context).find((candidate) => candidate.subject === subject)
     return pool === undefined
       ? `Thin pool ${name} on ${node} no longer exists.`
       : `Thin pool ${name} on ${node} is now using ${Math.floor(pool.metadataRatio * 100)} % of its metadata space.`
@@ -92,22 +95,22 @@ export const thinPools: Check = {
   alerts: { PveThinPoolMetadataFull: metadataFull },
   applies: (context) =>
     context.model.nodes.some(({ name }) => {
-      const read = context.read(thinPoolsReading, name)
-      return read.state === 'unknown' || (read.state === 'known' && read.value.length > 0)
+      const result = context.read(thinPoolsReading, name)
+      return result.state === 'unknown' || (result.state === 'known' && result.value.length > 0)
     }),
   metrics: {
     proxmox_watchdog_cluster_thin_pool_metadata_used_ratio: {
       help: "Fraction of the LVM thin pool's metadata space in use, from 0 to 1.",
       labels: ['node', 'pool'],
       samples: (context) =>
-        samplesOf(poolsOf(context), ({ node, name, metadataRatio }) => [
+        buildMetricSamples(listThinPools(context), ({ node, name, metadataRatio }) => [
           { node, pool: name },
           metadataRatio || undefined,
         ]),
     },
   },
   rows: (context) =>
-    poolsOf(context).map(({ subject, name, node, dataRatio, metadataRatio }) => ({
+    listThinPools(context).map(({ subject, name, node, dataRatio, metadataRatio }) => ({
       subject,
       name: `${name} on ${node}`,
       ...(metadataRatio === 0 && { state: 'unknown' }),

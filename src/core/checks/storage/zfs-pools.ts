@@ -1,13 +1,13 @@
-import { maybeText, number, type Row, row, rows, text } from '../../loose.ts'
-import { count } from '../../phrase.ts'
+import { formatCount } from '../../format.ts'
+import { asRow, asRows, asText, maybeText, numberOrZero, type Row } from '../../lenient-parse.ts'
 import { type Check, type CheckAlert, type ClusterContext, type Finding, MINUTE } from '../frame/check.ts'
 import { fail, NOT_APPLICABLE, type Reading, tryGet } from '../frame/reading.ts'
-import { samplesOf, shortList } from '../frame/subjects.ts'
+import { buildMetricSamples, formatTruncatedList } from '../frame/subjects.ts'
 import type { Threshold } from '../frame/thresholds.ts'
-import { splitNodeSubject } from '../nodes/lasting-faults.ts'
+import { splitNodeSubject } from '../nodes/persistent-faults.ts'
 
 /** A disk in a pool, or a vdev that groups disks, such as `mirror-0`. */
-type Member = {
+type PoolMember = {
   readonly name: string
   readonly state: string
   readonly isDisk: boolean
@@ -20,7 +20,7 @@ type Member = {
 
 type PoolDetails = {
   readonly state: string
-  readonly members: readonly Member[]
+  readonly members: readonly PoolMember[]
   /** The `scan` line of `zpool status`, which describes the last or current scrub or resilver. */
   readonly scan: string
   /** The `errors` line of `zpool status`, or undefined if it reports no errors. */
@@ -43,7 +43,7 @@ const ZFS_ERRORS: Threshold = {
   key: 'zfsErrors',
   unit: 'count',
   default: 0,
-  per: ['node'],
+  scope: ['node'],
   describe:
     'PveZfsErrors fires when a device in a ZFS pool has more than this number of read, write and checksum errors.',
 }
@@ -55,25 +55,26 @@ const HEALTHY_STATES = new Set(['ONLINE', 'AVAIL', 'INUSE'])
 export const zfsPoolsReading: Reading<readonly ZfsPool[]> = {
   name: 'zfs',
   what: 'the ZFS pools',
-  per: 'node',
+  scope: 'node',
   everyMs: 5 * MINUTE,
   isSlow: true,
   needs: [{ path: '/', anyOf: ['Sys.Audit'], below: false }],
   *read({ node, clusters }) {
-    const listed = yield* tryGet('/nodes/{node}/disks/zfs', { node })
-    if (!listed.ok) {
+    const response = yield* tryGet('/nodes/{node}/disks/zfs', { node })
+    if (!response.ok) {
       // `zpool list` also fails if the kernel module is not loaded. That matters only on a node that uses ZFS.
       const usesZfs = clusters.some(({ storages }) =>
-        storages.some((each) => each.node === node && each.type === 'zfspool'),
+        storages.some((storage) => storage.node === node && storage.type === 'zfspool'),
       )
-      const isUnused = listed.sentence.includes('not installed') || (!usesZfs && listed.sentence.includes('exit code'))
-      return isUnused ? NOT_APPLICABLE : yield* fail(listed)
+      const isUnused =
+        response.sentence.includes('not installed') || (!usesZfs && response.sentence.includes('exit code'))
+      return isUnused ? NOT_APPLICABLE : yield* fail(response)
     }
-    const entries = rows(listed.value)
+    const entries = asRows(response.value)
     if (entries === undefined) return undefined
     const pools: ZfsPool[] = []
     for (const entry of entries) {
-      const name = text(entry.name)
+      const name = asText(entry.name)
       const status = yield* tryGet('/nodes/{node}/disks/zfs/{name}', { node, name })
       const details = status.ok ? parseDetails(status.value) : undefined
       const isComplete = status.ok ? details !== undefined : status.code === 'not-supported'
@@ -82,7 +83,7 @@ export const zfsPoolsReading: Reading<readonly ZfsPool[]> = {
         : status.ok
           ? 'The response has an unexpected format.'
           : status.sentence
-      const usedRatio = number(entry.size) > 0 ? number(entry.alloc) / number(entry.size) : undefined
+      const usedRatio = numberOrZero(entry.size) > 0 ? numberOrZero(entry.alloc) / numberOrZero(entry.size) : undefined
       const health = maybeText(entry.health) ?? 'UNKNOWN'
       pools.push({ name, health, usedRatio, details, detailsError })
     }
@@ -91,75 +92,78 @@ export const zfsPoolsReading: Reading<readonly ZfsPool[]> = {
 }
 
 function parseDetails(data: unknown): PoolDetails | undefined {
-  const pool = row(data)
+  const pool = asRow(data)
   const state = maybeText(pool?.state)
   if (pool === undefined || state === undefined) return undefined
   const errors = maybeText(pool.errors)
   const dataErrors = errors === 'No known data errors' ? undefined : errors?.replace(/, use '-v'.*/, '')
-  return { state, members: membersBelow(pool), scan: text(pool.scan), dataErrors }
+  return { state, members: collectMembers(pool), scan: asText(pool.scan), dataErrors }
 }
 
 /**
  * Returns all members below a node of the vdev tree, because a pool can be ONLINE while one of its members is not.
  * Headings such as `spares` have no state and are skipped.
  */
-function membersBelow(parent: Row): Member[] {
-  return (rows(parent.children) ?? []).flatMap((child) => {
-    const below = membersBelow(child)
+function collectMembers(parent: Row): PoolMember[] {
+  return (asRows(parent.children) ?? []).flatMap((child) => {
+    const descendants = collectMembers(child)
     const state = maybeText(child.state)
-    if (state === undefined) return below
+    if (state === undefined) return descendants
     // A spare has no counters. Proxmox parses the three words "currently in use" in their place as three zeros.
-    const errors = number(child.read) + number(child.write) + number(child.cksum)
-    return [{ name: text(child.name), state, isDisk: below.length === 0, errors }, ...below]
+    const errors = numberOrZero(child.read) + numberOrZero(child.write) + numberOrZero(child.cksum)
+    return [{ name: asText(child.name), state, isDisk: descendants.length === 0, errors }, ...descendants]
   })
 }
 
-function poolsOf(context: ClusterContext): (ZfsPool & { readonly node: string; readonly subject: string })[] {
+function listZfsPools(context: ClusterContext): (ZfsPool & { readonly node: string; readonly subject: string })[] {
   return context
     .known(zfsPoolsReading)
     .flatMap(({ node, value }) => value.map((pool) => ({ ...pool, node, subject: `${node}/${pool.name}` })))
 }
 
 /** Returns the affected disks in preference to their parent vdevs, whose state only reflects that of the disks. */
-function affectedMembers({ details }: ZfsPool, isAffected: (member: Member) => boolean): readonly Member[] {
+function affectedMembers({ details }: ZfsPool, isAffected: (member: PoolMember) => boolean): readonly PoolMember[] {
   const affected = details?.members.filter(isAffected) ?? []
   return affected.some(({ isDisk }) => isDisk) ? affected.filter(({ isDisk }) => isDisk) : affected
 }
 
 const unhealthyMembers = (pool: ZfsPool) => affectedMembers(pool, ({ state }) => !HEALTHY_STATES.has(state))
-const stateOf = ({ health, details }: ZfsPool) => (health === 'ONLINE' ? (details?.state ?? health) : health)
-const isHealthy = (pool: ZfsPool) => stateOf(pool) === 'ONLINE' && unhealthyMembers(pool).length === 0
+const getPoolState = ({ health, details }: ZfsPool) => (health === 'ONLINE' ? (details?.state ?? health) : health)
+const isHealthy = (pool: ZfsPool) => getPoolState(pool) === 'ONLINE' && unhealthyMembers(pool).length === 0
 
 function describeDegradedPool(pool: ZfsPool, node: string): string {
-  const named = unhealthyMembers(pool).filter(({ name }) => name !== pool.name)
-  const members = shortList(named.map(({ name, state }) => `${name} is ${state}`))
-  const joiner = stateOf(pool) === 'ONLINE' ? ', but ' : ': '
+  const unhealthyDevices = unhealthyMembers(pool).filter(({ name }) => name !== pool.name)
+  const members = formatTruncatedList(unhealthyDevices.map(({ name, state }) => `${name} is ${state}`))
+  const separator = getPoolState(pool) === 'ONLINE' ? ', but ' : ': '
   const resilver =
     pool.details?.scan.startsWith('resilver in progress') === true ? ' The pool is being resilvered.' : ''
-  return `ZFS pool ${pool.name} on ${node} is ${stateOf(pool)}${members === '' ? '' : joiner}${members}.${resilver}`
+  return `ZFS pool ${pool.name} on ${node} is ${getPoolState(pool)}${members === '' ? '' : separator}${members}.${resilver}`
 }
 
 /** Returns the number of errors that the last finished scrub or resilver could not repair. */
-function scanErrors({ details }: ZfsPool): number {
+function countScanErrors({ details }: ZfsPool): number {
   return Number(/ with (\d+) errors on /.exec(details?.scan ?? '')?.[1] ?? 0)
 }
 
-function describeErrors(pool: ZfsPool, tolerated: number): string[] {
-  const members = affectedMembers(pool, ({ errors }) => errors > tolerated || !Number.isInteger(errors))
+function describeErrors(pool: ZfsPool, errorLimit: number): string[] {
+  const members = affectedMembers(pool, ({ errors }) => errors > errorLimit || !Number.isInteger(errors))
   const { scan = '', dataErrors } = pool.details ?? {}
   const kind = scan.startsWith('resilver') ? 'resilver' : 'scrub'
   return [
     ...(members.length === 0
       ? []
-      : [`ZFS has recorded read, write or checksum errors on ${shortList(members.map(({ name }) => name))}.`]),
-    ...(scanErrors(pool) === 0
+      : [
+          `ZFS has recorded read, write or checksum errors on ${formatTruncatedList(members.map(({ name }) => name))}.`,
+        ]),
+    ...(countScanErrors(pool) === 0
       ? []
-      : [`The last ${kind} found ${count(scanErrors(pool), 'error')} that it could not repair.`]),
+      : [`The last ${kind} found ${formatCount(countScanErrors(pool), 'error')} that it could not repair.`]),
     ...(dataErrors === undefined ? [] : [`zpool status reports: ${dataErrors}.`]),
   ]
 }
 
-const findPool = (context: ClusterContext, subject: string) => poolsOf(context).find((pool) => pool.subject === subject)
+const findPool = (context: ClusterContext, subject: string) =>
+  listZfsPools(context).find((pool) => pool.subject === subject)
 
 /**
  * Reports whether the pool was read completely. A pool that is no longer listed may have failed to import, so it counts
@@ -172,13 +176,15 @@ function isPoolKnown(context: ClusterContext, subject: string): boolean {
   if (context.read(zfsPoolsReading, node).state === 'unknown') return false
   const pool = findPool(context, subject)
   if (pool !== undefined) return pool.detailsError === undefined
-  return !model.storages.some((each) => each.node === node && each.type === 'zfspool' && each.active !== true)
+  return !model.storages.some(
+    (storage) => storage.node === node && storage.type === 'zfspool' && storage.active !== true,
+  )
 }
 
-function poolResolution(recovered: string): CheckAlert['resolution'] {
+function poolResolutionMessage(recoveredText: string): CheckAlert['describeResolution'] {
   return (subject, context) => {
     const [node, name] = splitNodeSubject(subject)
-    return `ZFS pool ${name} on ${node} ${findPool(context, subject) === undefined ? 'is no longer imported' : recovered}.`
+    return `ZFS pool ${name} on ${node} ${findPool(context, subject) === undefined ? 'is no longer imported' : recoveredText}.`
   }
 }
 
@@ -191,11 +197,11 @@ const poolDegraded: CheckAlert = {
   keepFiringMs: 0,
   summary: (_, { node, pool }) => `ZFS pool ${pool} on ${node} is degraded`,
   failing: (context) =>
-    poolsOf(context)
+    listZfsPools(context)
       .filter((pool) => !isHealthy(pool))
       .map((pool) => ({ subject: pool.subject, sentence: describeDegradedPool(pool, pool.node) })),
   isKnown: isPoolKnown,
-  resolution: poolResolution('and all its members are ONLINE again'),
+  describeResolution: poolResolutionMessage('and all its members are ONLINE again'),
 }
 
 const poolErrors: CheckAlert = {
@@ -207,7 +213,7 @@ const poolErrors: CheckAlert = {
   keepFiringMs: 0,
   summary: (_, { node, pool }) => `ZFS pool ${pool} on ${node} has errors`,
   failing: (context) =>
-    poolsOf(context).flatMap((pool): Finding[] => {
+    listZfsPools(context).flatMap((pool): Finding[] => {
       const errors = describeErrors(pool, context.threshold(ZFS_ERRORS, { node: pool.node }))
       const sentence = [`ZFS pool ${pool.name} on ${pool.node} has errors.`, ...errors].join(' ')
       return errors.length === 0 ? [] : [{ subject: pool.subject, sentence }]
@@ -216,7 +222,7 @@ const poolErrors: CheckAlert = {
   // are gone.
   isKnown: (context, subject) =>
     isPoolKnown(context, subject) && !/in progress|paused/.test(findPool(context, subject)?.details?.scan ?? ''),
-  resolution: poolResolution('no longer reports errors'),
+  describeResolution: poolResolutionMessage('no longer reports errors'),
 }
 
 /** Shortens the `scan` line to its result and date, without the progress of a running scan. */
@@ -234,11 +240,11 @@ export const zfsPools: Check = {
   alerts: { PveZfsPoolDegraded: poolDegraded, PveZfsErrors: poolErrors },
   applies: (context) =>
     context.model.nodes.some(({ name }) => {
-      const read = context.read(zfsPoolsReading, name)
-      return read.state === 'unknown' || (read.state === 'known' && read.value.length > 0)
+      const result = context.read(zfsPoolsReading, name)
+      return result.state === 'unknown' || (result.state === 'known' && result.value.length > 0)
     }),
   unwatched: (context) =>
-    poolsOf(context).flatMap(({ node, name, detailsError }) =>
+    listZfsPools(context).flatMap(({ node, name, detailsError }) =>
       detailsError === undefined ? [] : [{ node, what: `the members of ZFS pool ${name}`, why: detailsError }],
     ),
   metrics: {
@@ -246,24 +252,24 @@ export const zfsPools: Check = {
       help: 'Whether the ZFS pool and all its members are ONLINE.',
       labels: ['node', 'pool'],
       samples: (context) =>
-        samplesOf(poolsOf(context), (pool) => [{ node: pool.node, pool: pool.name }, isHealthy(pool)]),
+        buildMetricSamples(listZfsPools(context), (pool) => [{ node: pool.node, pool: pool.name }, isHealthy(pool)]),
     },
     proxmox_watchdog_cluster_zfs_pool_has_errors: {
       help: 'Whether the ZFS pool has error counters above zero, damaged data, or a scrub that found errors.',
       labels: ['node', 'pool'],
       samples: (context) =>
-        samplesOf(poolsOf(context), (pool) => [
+        buildMetricSamples(listZfsPools(context), (pool) => [
           { node: pool.node, pool: pool.name },
           pool.details && describeErrors(pool, 0).length > 0,
         ]),
     },
   },
   rows: (context) =>
-    poolsOf(context).map((pool) => ({
+    listZfsPools(context).map((pool) => ({
       subject: pool.subject,
       name: `${pool.name} on ${pool.node}`,
       values: [
-        { label: 'State', text: stateOf(pool) },
+        { label: 'State', text: getPoolState(pool) },
         ...(pool.usedRatio === undefined ? [] : [{ label: 'Used', ratio: pool.usedRatio }]),
         { label: 'Last scan', text: describeScan(pool) },
       ],

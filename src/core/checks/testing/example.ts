@@ -1,25 +1,25 @@
-import { rows, text } from '../../loose.ts'
+import { asRows, asText } from '../../lenient-parse.ts'
 import { type Check, MINUTE } from '../frame/check.ts'
 import { fail, get, NOT_APPLICABLE, type Reading, tryGet } from '../frame/reading.ts'
 
 type Fan = { readonly name: string; readonly state: string }
 
 /** A fictitious reading with a follow-up request, for testing the check framework itself. */
-export const fans: Reading<readonly Fan[]> = {
+export const fansReading: Reading<readonly Fan[]> = {
   name: 'fans',
   what: 'the fans',
-  per: 'node',
+  scope: 'node',
   everyMs: 5 * MINUTE,
   isSlow: true,
   needs: [{ path: '/', anyOf: ['Sys.Audit'], below: false }],
   *read({ node }) {
     const response = yield* tryGet('/nodes/{node}/fans', { node })
     if (!response.ok) return response.sentence === 'fanless' ? NOT_APPLICABLE : yield* fail(response)
-    const listed = rows(response.value)
-    if (listed === undefined) return undefined
+    const entries = asRows(response.value)
+    if (entries === undefined) return undefined
     const found: Fan[] = []
-    for (const name of listed.map((each) => text(each.name))) {
-      found.push({ name, state: text(yield* get('/nodes/{node}/fans/{name}', { node, name })) })
+    for (const name of entries.map((entry) => asText(entry.name))) {
+      found.push({ name, state: asText(yield* get('/nodes/{node}/fans/{name}', { node, name })) })
     }
     return found
   },
@@ -29,20 +29,21 @@ export const fanCheck: Check = {
   name: 'fans',
   title: 'Fans',
   area: 'nodes',
-  readings: [fans],
+  readings: [fansReading],
   alerts: {
     PveFanStopped: {
       ...{ severity: 'warning', about: ['node', 'fan'], means: 'A fan has stopped.', firstStep: 'Replace it.' },
-      ...{ forMs: 0, keepFiringMs: 0, summary: (what) => `Fan ${what} has stopped` },
+      ...{ forMs: 0, keepFiringMs: 0, summary: (subjectName) => `Fan ${subjectName} has stopped` },
       failing: (context) =>
         context
-          .known(fans)
+          .known(fansReading)
           .flatMap(({ node, value }) =>
             value.filter(({ state }) => state !== 'ok').map(({ name }) => `${node}/${name}`),
           )
           .map((subject) => ({ subject, sentence: `Fan ${subject} has stopped.` })),
-      resolution: (subject) => `Fan ${subject} runs again.`,
+      describeResolution: (subject) => `Fan ${subject} runs again.`,
     },
   },
-  rows: (context) => context.known(fans).map(({ node }) => ({ subject: node, name: `Fans of ${node}`, values: [] })),
+  rows: (context) =>
+    context.known(fansReading).map(({ node }) => ({ subject: node, name: `Fans of ${node}`, values: [] })),
 }

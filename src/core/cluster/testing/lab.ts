@@ -1,4 +1,4 @@
-import { type At, later } from '../../time.ts'
+import { addMs, type Instant } from '../../time.ts'
 import type {
   ClusterStatus,
   ClusterViews,
@@ -8,21 +8,21 @@ import type {
   NodeRow,
   NodeStatus,
   NodeView,
-  Replication,
+  ReplicationStatus,
   StorageRow,
   Task,
   TimedReading,
 } from '../types.ts'
 
 /** The current time in all cluster tests. */
-export const NOW: At = { wallMs: 1_800_000_000_000, bootId: 'ours', monoMs: 10_000_000 }
+export const NOW: Instant = { wallMs: 1_800_000_000_000, bootId: 'ours', monoMs: 10_000_000 }
 export const NOW_S = NOW.wallMs / 1000
 
-export function ago(seconds: number, now = NOW): At {
-  return later(now, -seconds * 1000)
+export function ago(seconds: number, now = NOW): Instant {
+  return addMs(now, -seconds * 1000)
 }
 
-export function read<T>(value: T, ageS = 5, now = NOW): TimedReading<T> {
+export function timedReading<T>(value: T, ageS = 5, now = NOW): TimedReading<T> {
   return { at: ago(ageS, now), value }
 }
 
@@ -46,16 +46,16 @@ export type TestClusterSpec = {
   readonly tasks?: readonly Task[]
   readonly storages?: readonly StorageRow[]
   readonly ha?: Partial<HaStatus>
-  readonly replication?: readonly Replication[]
+  readonly replication?: readonly ReplicationStatus[]
   /** Fields that are overridden in the view of every node. */
   readonly view?: Partial<NodeView>
-  readonly now?: At
+  readonly now?: Instant
 }
 
 /** Builds the views of a healthy three-node cluster, modified by `spec`. */
 export function buildClusterViews(spec: TestClusterSpec = {}): ClusterViews {
   const { nodes = ['pve1', 'pve2', 'pve3'], specs = {} } = spec
-  const views = nodes.filter((node) => specs[node]?.noReply !== true).map((node) => viewOf(node, nodes, spec))
+  const views = nodes.filter((node) => specs[node]?.noReply !== true).map((node) => buildNodeView(node, nodes, spec))
   return {
     cluster: 'home',
     ownName: 'lab',
@@ -64,15 +64,15 @@ export function buildClusterViews(spec: TestClusterSpec = {}): ClusterViews {
   }
 }
 
-function viewOf(node: string, nodes: readonly string[], spec: TestClusterSpec): NodeView {
-  const own: NodeSpec = spec.specs?.[node] ?? {}
-  const { ageS = 5, sees = nodes, quorate = sees.length * 2 > nodes.length } = own
+function buildNodeView(node: string, nodes: readonly string[], spec: TestClusterSpec): NodeView {
+  const nodeSpec: NodeSpec = spec.specs?.[node] ?? {}
+  const { ageS = 5, sees = nodes, quorate = sees.length * 2 > nodes.length } = nodeSpec
   const { now = NOW, guests = [], tasks = [], storages = [], ha = {}, configs = {}, replication = [] } = spec
-  const put = <T>(value: T) => read(value, ageS, now)
+  const toReading = <T>(value: T) => timedReading(value, ageS, now)
   const status: ClusterStatus = {
     name: 'lab',
     quorate,
-    configVersion: own.configVersion ?? nodes.length,
+    configVersion: nodeSpec.configVersion ?? nodes.length,
     members: nodes.map((name, index) => ({
       name,
       nodeId: index + 1,
@@ -84,19 +84,21 @@ function viewOf(node: string, nodes: readonly string[], spec: TestClusterSpec): 
   return {
     node,
     endpoint: `https://${node}:8006`,
-    status: put(status),
-    resources: put({ guests, storages, nodes: nodes.map((name) => nodeRow(name, sees.includes(name))) }),
-    ha: put(haStatus(nodes, ha)),
-    tasks: put(tasks),
-    own: put(nodeStatus()),
-    guests: put(
-      Object.fromEntries(guests.flatMap(({ id, node: at }) => (at === node && configs[id] ? [[id, configs[id]]] : []))),
+    status: toReading(status),
+    resources: toReading({ guests, storages, nodes: nodes.map((name) => nodeRow(name, sees.includes(name))) }),
+    ha: toReading(haStatus(nodes, ha)),
+    tasks: toReading(tasks),
+    own: toReading(nodeStatus()),
+    guests: toReading(
+      Object.fromEntries(
+        guests.flatMap(({ id, node: guestNode }) => (guestNode === node && configs[id] ? [[id, configs[id]]] : [])),
+      ),
     ),
-    replication: put(replication.filter(({ source }) => source === node)),
-    qdevice: put({ state: 'none', words: 'none' }),
+    replication: toReading(replication.filter(({ source }) => source === node)),
+    qdevice: toReading({ state: 'none', words: 'none' }),
     errors: {},
     ...spec.view,
-    ...own.view,
+    ...nodeSpec.view,
   }
 }
 
@@ -116,7 +118,7 @@ export function lrm(node: string, state = 'idle', dead = false): HaStatus['lrms'
   return { node, timestampS: NOW_S, state, dead, watchdog: 'standby', words: `${node} (${state}, watchdog standby)` }
 }
 
-export function nodeStatus(own: Partial<NodeStatus> = {}): NodeStatus {
+export function nodeStatus(overrides: Partial<NodeStatus> = {}): NodeStatus {
   return {
     uptimeS: 500_000,
     bootId: 'boot-1',
@@ -131,7 +133,7 @@ export function nodeStatus(own: Partial<NodeStatus> = {}): NodeStatus {
     rootTotalBytes: 2,
     clockS: NOW_S,
     clockOursS: NOW_S,
-    ...own,
+    ...overrides,
   }
 }
 
@@ -141,8 +143,8 @@ function nodeRow(node: string, online: boolean): NodeRow {
   return { ...base, memoryBytes: 1, memoryMaxBytes: 2, diskBytes: 1, diskMaxBytes: 2 }
 }
 
-export function guest(vmid: number, node: string, more: Partial<GuestRow> = {}): GuestRow {
-  const type = more.type ?? 'qemu'
+export function guest(vmid: number, node: string, overrides: Partial<GuestRow> = {}): GuestRow {
+  const type = overrides.type ?? 'qemu'
   return {
     id: `${type}/${vmid}`,
     vmid,
@@ -163,29 +165,38 @@ export function guest(vmid: number, node: string, more: Partial<GuestRow> = {}):
     netOutBytes: 0,
     diskReadBytes: 0,
     diskWriteBytes: 0,
-    ...more,
+    ...overrides,
   }
 }
 
-export function config(more: Partial<GuestConfig> = {}): GuestConfig {
-  return { onboot: true, agent: false, addresses: [], ...more }
+export function buildGuestConfig(overrides: Partial<GuestConfig> = {}): GuestConfig {
+  return { onboot: true, agent: false, addresses: [], ...overrides }
 }
 
-export function storage(node: string, name: string, more: Partial<StorageRow> = {}): StorageRow {
+export function storage(node: string, name: string, overrides: Partial<StorageRow> = {}): StorageRow {
   const base = { id: `storage/${node}/${name}`, node, storage: name, status: 'available', shared: false }
-  return { ...base, content: 'images,rootdir', pluginType: 'dir', usedBytes: 10, totalBytes: 100, ...more }
+  return { ...base, content: 'images,rootdir', pluginType: 'dir', usedBytes: 10, totalBytes: 100, ...overrides }
 }
 
-let serial = 0
+let taskCounter = 0
 /** Builds a task, which is running unless `more` sets an end. `by` is the user at the end of the UPID. */
-export function task(type: string, node: string, id = '', more: Partial<Task> & { readonly by?: string } = {}): Task {
-  serial += 1
-  const { by = 'root@pam', ...rest } = more
-  const upid = `UPID:${node}:${serial.toString(16)}:0:0:${type}:${id}:${by}:`
+export function task(
+  type: string,
+  node: string,
+  id = '',
+  overrides: Partial<Task> & { readonly by?: string } = {},
+): Task {
+  taskCounter += 1
+  const { by = 'root@pam', ...rest } = overrides
+  const upid = `UPID:${node}:${taskCounter.toString(16)}:0:0:${type}:${id}:${by}:`
   return { upid, node, type, id, user: by, startS: NOW_S - 60, ...rest }
 }
 
-export function job(id: string, source: string, more: Partial<Replication> = {}): Replication {
+export function buildReplicationJob(
+  id: string,
+  source: string,
+  overrides: Partial<ReplicationStatus> = {},
+): ReplicationStatus {
   return {
     id,
     guest: Number(id.split('-')[0]),
@@ -198,6 +209,6 @@ export function job(id: string, source: string, more: Partial<Replication> = {})
     failures: 0,
     durationS: 3,
     schedule: '*/15',
-    ...more,
+    ...overrides,
   }
 }

@@ -1,12 +1,12 @@
 import type { DisarmRow } from '../../state/features/disarm.ts'
-import { type At, later } from '../../time.ts'
+import { addMs, type Instant } from '../../time.ts'
 import type { NodeWatchdogFacts } from '../inspection.ts'
 import type { DisarmObservation } from '../types.ts'
 
-export const NOW: At = { wallMs: 1_800_000_000_000, bootId: 'ours', monoMs: 10_000_000 }
+export const NOW: Instant = { wallMs: 1_800_000_000_000, bootId: 'ours', monoMs: 10_000_000 }
 
 /** Returns the facts of a freshly installed node, on which watchdog-mux holds softdog and has no clients. */
-export function nodeFactsFixture(more: Partial<NodeWatchdogFacts> = {}): NodeWatchdogFacts {
+export function nodeFactsFixture(overrides: Partial<NodeWatchdogFacts> = {}): NodeWatchdogFacts {
   return {
     root: true,
     marker: false,
@@ -15,13 +15,13 @@ export function nodeFactsFixture(more: Partial<NodeWatchdogFacts> = {}): NodeWat
     devices: [{ name: 'watchdog0', identity: 'Software Watchdog', timeoutS: 10, state: 'active', nowayout: false }],
     modules: [{ name: 'softdog', parameters: { nowayout: '0' } }],
     units: { 'watchdog-mux': { enabled: 'enabled', active: 'active', pid: 77 } },
-    ...more,
+    ...overrides,
   }
 }
 
 export const maskedMuxUnit = (pid: number) => ({ 'watchdog-mux': { enabled: 'masked', active: 'inactive', pid } })
 
-export function disarmObservationFixture(more: Partial<DisarmObservation> = {}): DisarmObservation {
+export function disarmObservationFixture(overrides: Partial<DisarmObservation> = {}): DisarmObservation {
   return {
     now: NOW,
     trusted: true,
@@ -33,12 +33,12 @@ export function disarmObservationFixture(more: Partial<DisarmObservation> = {}):
     costsQuorum: false,
     reached: true,
     owners: [],
-    ...more,
+    ...overrides,
   }
 }
 
-export function disarmRowFixture(more: Partial<DisarmRow> = {}): DisarmRow {
-  const forGood = more.permanent ?? false
+export function disarmRowFixture(overrides: Partial<DisarmRow> = {}): DisarmRow {
+  const forGood = overrides.permanent ?? false
   return {
     cluster: 'home',
     node: 'pve1',
@@ -47,12 +47,12 @@ export function disarmRowFixture(more: Partial<DisarmRow> = {}): DisarmRow {
     mode: 'freeze',
     by: 'cli:anna',
     madeAt: NOW,
-    ...(forGood ? {} : { forMs: 7_200_000, rearmAt: later(NOW, 7_200_000) }),
+    ...(forGood ? {} : { forMs: 7_200_000, rearmAt: addMs(NOW, 7_200_000) }),
     acceptsQuorumLoss: false,
     mustRearmHa: false,
     muxModified: false,
     since: NOW,
     note: '',
-    ...more,
+    ...overrides,
   }
 }

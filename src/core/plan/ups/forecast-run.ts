@@ -1,11 +1,11 @@
 import { decide } from '../../decide.ts'
-import { snapshotOf } from '../../state/apply.ts'
+import { toDurableSnapshot } from '../../state/apply.ts'
 import type { Evidence } from '../../state/features/evidence.ts'
-import type { Command, CommandResult, Reading } from '../../state/features/power.ts'
-import { feedsOf, initialState, roundOf } from '../../state/initial.ts'
+import type { Command, CommandResult, TimedOutletReading } from '../../state/features/power.ts'
+import { getClusterFeeds, getRoundState, initialState } from '../../state/initial.ts'
 import type { Effect, Event, Input, State } from '../../state/types.ts'
 import type { UpsPolicy } from '../../state/ups-policy.ts'
-import { type At, later } from '../../time.ts'
+import { addMs, type Instant } from '../../time.ts'
 import { BatteryModel } from './battery-model.ts'
 import { SiteModel } from './site-model.ts'
 import type { ForecastAssumptions } from './types.ts'
@@ -13,7 +13,7 @@ import type { ForecastAssumptions } from './types.ts'
 const SECOND = 1_000
 const UPS_POLL_INTERVAL_MS = 5 * SECOND
 const CLUSTER_POLL_INTERVAL_MS = 15 * SECOND
-const SWITCHING_MS = 2 * SECOND
+const OUTLET_SWITCH_MS = 2 * SECOND
 const MAX_WAKEUPS_PER_STEP = 50
 
 type ScheduledInput = { readonly atMs: number; readonly input: () => Input }
@@ -25,7 +25,7 @@ export class ForecastRun {
   readonly events: (Event & { readonly afterMs: number })[] = []
   state: State
   nowMs = 0
-  readonly #startTime: At
+  readonly #startTime: Instant
   readonly #policy: UpsPolicy
   readonly #watchdogHost: string | undefined
   /** The readings from before the simulation, which give the power draw of a host after it has been restarted. */
@@ -38,15 +38,15 @@ export class ForecastRun {
   #scheduledInputs: ScheduledInput[] = []
   #periodicTasks: { readonly ms: number; nextMs: number; readonly run: () => void }[]
 
-  constructor(state: State, policy: UpsPolicy, at: At, supposed: ForecastAssumptions) {
+  constructor(state: State, policy: UpsPolicy, at: Instant, assumptions: ForecastAssumptions) {
     this.state = state
     this.#startTime = at
     this.#policy = policy
     this.#devices = state.devicesNow
     this.#watchdogHost = state.policy.hosts.find(({ runsHere }) => runsHere)?.name
-    this.#round = roundOf(state).round
+    this.#round = getRoundState(state).round
     this.site = new SiteModel(state, policy)
-    this.batteries = policy.units.map(({ name }) => new BatteryModel(state, policy, name, supposed.runtimeMs))
+    this.batteries = policy.units.map(({ name }) => new BatteryModel(state, policy, name, assumptions.runtimeMs))
     const { intervalMs, deviceCheckMs } = state.policy
     this.#periodicTasks = [
       { ms: UPS_POLL_INTERVAL_MS, nextMs: 0, run: () => this.#pollUpses() },
@@ -55,7 +55,7 @@ export class ForecastRun {
       ...[
         { ms: Math.max(SECOND, intervalMs), run: () => this.#runProbeRound() },
         { ms: Math.max(SECOND, deviceCheckMs), run: () => this.#pollPowerDevices() },
-      ].map((each) => ({ ...each, nextMs: each.ms })),
+      ].map((item) => ({ ...item, nextMs: item.ms })),
     ]
   }
 
@@ -89,23 +89,23 @@ export class ForecastRun {
     )
     this.#advanceTimeTo(Math.max(next, this.nowMs))
     this.#followWatchdogHost()
-    const due = this.#scheduledInputs.filter(({ atMs }) => atMs <= this.nowMs)
+    const dueInputs = this.#scheduledInputs.filter(({ atMs }) => atMs <= this.nowMs)
     this.#scheduledInputs = this.#scheduledInputs.filter(({ atMs }) => atMs > this.nowMs)
-    for (const { input } of due) this.#deliverInput(input())
-    for (const each of this.#periodicTasks) {
-      if (each.nextMs > this.nowMs) continue
-      each.nextMs = this.nowMs + each.ms
-      each.run()
+    for (const { input } of dueInputs) this.#deliverInput(input())
+    for (const item of this.#periodicTasks) {
+      if (item.nextMs > this.nowMs) continue
+      item.nextMs = this.nowMs + item.ms
+      item.run()
     }
-    for (let turns = 0; this.#wakeAtMs !== undefined && this.#wakeAtMs <= this.nowMs; turns += 1) {
-      if (turns > MAX_WAKEUPS_PER_STEP) throw new Error('the simulated plan is stuck in a loop of wake-ups')
+    for (let wakeups = 0; this.#wakeAtMs !== undefined && this.#wakeAtMs <= this.nowMs; wakeups += 1) {
+      if (wakeups > MAX_WAKEUPS_PER_STEP) throw new Error('the simulated plan is stuck in a loop of wake-ups')
       this.#wakeAtMs = undefined
       this.#deliverInput({ kind: 'wake' })
     }
   }
 
-  #now(): At {
-    const at = later(this.#startTime, this.nowMs)
+  #now(): Instant {
+    const at = addMs(this.#startTime, this.nowMs)
     if (this.#bootCount === 0) return at
     return {
       wallMs: at.wallMs,
@@ -115,12 +115,12 @@ export class ForecastRun {
   }
 
   #advanceTimeTo(toMs: number): void {
-    const runs = (host: string) => this.site.runs(host)
-    for (const battery of this.batteries) battery.pass(toMs - this.nowMs, runs)
+    const isRunning = (host: string) => this.site.runs(host)
+    for (const battery of this.batteries) battery.pass(toMs - this.nowMs, isRunning)
     this.nowMs = toMs
     for (const { host, units } of this.#policy.hosts) {
-      const fed = this.batteries.filter(({ unit }) => units.includes(unit))
-      if (fed.length > 0 && fed.every(({ isEmpty }) => isEmpty)) this.site.cutPower(host, toMs)
+      const hostBatteries = this.batteries.filter(({ unit }) => units.includes(unit))
+      if (hostBatteries.length > 0 && hostBatteries.every(({ isEmpty }) => isEmpty)) this.site.cutPower(host, toMs)
     }
     this.site.pass(toMs)
   }
@@ -128,18 +128,18 @@ export class ForecastRun {
   /** Stops the simulated watchdog when its host goes down, and restarts it when the host has booted. */
   #followWatchdogHost(): void {
     if (this.#watchdogHost === undefined) return
-    const isAway = !this.site.answers(this.#watchdogHost, this.nowMs)
-    if (this.#isWatchdogDown && !isAway) this.#restart()
-    this.#isWatchdogDown = isAway
-    if (isAway) this.#scheduledInputs = []
+    const isDown = !this.site.answers(this.#watchdogHost, this.nowMs)
+    if (this.#isWatchdogDown && !isDown) this.#restart()
+    this.#isWatchdogDown = isDown
+    if (isDown) this.#scheduledInputs = []
   }
 
   #restart(): void {
     this.#bootCount += 1
     this.#bootedAtMs = this.nowMs
     this.#isWatchdogDown = false
-    const feeds = feedsOf(this.state)
-    this.state = initialState(snapshotOf(this.state), this.state.policy, this.#now())
+    const feeds = getClusterFeeds(this.state)
+    this.state = initialState(toDurableSnapshot(this.state), this.state.policy, this.#now())
     this.#round = 0
     this.#deliverInput({ kind: 'started', breadcrumbs: [] })
     this.#deliverInput({ kind: 'fed', feeds })
@@ -155,19 +155,19 @@ export class ForecastRun {
     for (const effect of decision.effects) this.#simulateEffect(effect)
     // Probes that were requested together return their results in one batch, which keeps the simulation fast when many
     // hosts start.
-    const asked = decision.effects.flatMap((effect) => (effect.kind === 'probe' ? effect.hosts : []))
-    if (asked.length > 0)
-      this.#scheduleInput(SECOND, () => ({ kind: 'probed', evidence: this.#simulateProbeResults(0, asked) }))
+    const probeTargets = decision.effects.flatMap((effect) => (effect.kind === 'probe' ? effect.hosts : []))
+    if (probeTargets.length > 0)
+      this.#scheduleInput(SECOND, () => ({ kind: 'probed', evidence: this.#simulateProbeResults(0, probeTargets) }))
   }
 
   #simulateEffect(effect: Effect): void {
     if (effect.kind === 'action') {
       const { action } = effect
-      const { afterMs, end } = this.site.carryOut(action, this.nowMs)
+      const { afterMs, end } = this.site.executeAction(action, this.nowMs)
       this.#scheduleInput(afterMs, () => ({ kind: 'action-result', action: action.id, result: end() }))
     } else if (effect.kind === 'command') {
       const { command } = effect
-      this.#scheduleInput(SWITCHING_MS, () => ({
+      this.#scheduleInput(OUTLET_SWITCH_MS, () => ({
         kind: 'command-result',
         command: command.id,
         result: this.#simulateCommand(command),
@@ -180,13 +180,16 @@ export class ForecastRun {
   }
 
   #pollUpses(): void {
-    const runs = (host: string) => this.site.runs(host)
-    this.#deliverInput({ kind: 'ups-read', readings: this.batteries.map((each) => each.reading(this.#now(), runs)) })
+    const isRunning = (host: string) => this.site.runs(host)
+    this.#deliverInput({
+      kind: 'ups-read',
+      readings: this.batteries.map((item) => item.reading(this.#now(), isRunning)),
+    })
   }
 
   #pollClusters(): void {
-    const feeds = feedsOf(this.state)
-    for (const site of this.site.sites(this.#now(), this.nowMs)) {
+    const feeds = getClusterFeeds(this.state)
+    for (const site of this.site.clusterStates(this.#now(), this.nowMs)) {
       if (site.nodes.some(({ online }) => online)) this.#deliverInput({ kind: 'power-site', site })
     }
     this.#deliverInput({ kind: 'fed', feeds: { ...feeds, peers: this.site.peers(this.#now(), this.nowMs) } })
@@ -197,23 +200,23 @@ export class ForecastRun {
     this.#deliverInput({ kind: 'round', round: this.#round, evidence: this.#simulateProbeResults(this.#round) })
   }
 
-  #simulateProbeResults(round: number, only?: readonly string[]): readonly Evidence[] {
+  #simulateProbeResults(round: number, hostFilter?: readonly string[]): readonly Evidence[] {
     const { hosts, references } = this.state.policy
-    const asked = [
+    const probeTargets = [
       ...hosts.map(({ name, channels }) => ({ name, channels, lives: this.site.answers(name, this.nowMs) })),
       ...references.map(({ name, channels }) => ({
         name: `reference:${name}`,
         channels: channels.map((probe) => ({ name: probe, proves: 'userland' as const })),
         lives: true,
       })),
-    ].filter(({ name }) => only === undefined || only.includes(name))
+    ].filter(({ name }) => hostFilter === undefined || hostFilter.includes(name))
     const at = this.#now()
-    return asked.flatMap(({ name, channels, lives }) =>
+    return probeTargets.flatMap(({ name, channels, lives }) =>
       channels.map((probe): Evidence => {
         const says = lives ? 'life' : 'silence'
         const proves = lives ? probe.proves : 'none'
-        const given = { host: name, vantage: 'forecast', channel: probe.name, round, says, proves } as const
-        return { ...given, sentAt: at, receivedAt: at, detail: says }
+        const evidence = { host: name, vantage: 'forecast', channel: probe.name, round, says, proves } as const
+        return { ...evidence, sentAt: at, receivedAt: at, detail: says }
       }),
     )
   }
@@ -229,14 +232,14 @@ export class ForecastRun {
     }
   }
 
-  #outletReading(device: string, outlet: string): Reading {
-    const before = this.#devices[device]?.readings[outlet]
+  #outletReading(device: string, outlet: string): TimedOutletReading {
+    const initialReading = this.#devices[device]?.readings[outlet]
     const host = this.#hostOnOutlet(device, outlet)
     const at = this.#now()
-    if (host === undefined) return { ...(before ?? { state: 'unknown' }), at }
+    if (host === undefined) return { ...(initialReading ?? { state: 'unknown' }), at }
     const isOn = this.site.isOutletOn(host)
-    if (before?.watts === undefined) return { state: isOn ? 'on' : 'off', at }
-    const runningWatts = Math.max(before.watts, this.state.policy.standbyWatts + 1)
+    if (initialReading?.watts === undefined) return { state: isOn ? 'on' : 'off', at }
+    const runningWatts = Math.max(initialReading.watts, this.state.policy.standbyWatts + 1)
     return { state: isOn ? 'on' : 'off', watts: this.site.runs(host) ? runningWatts : 0, at }
   }
 
@@ -249,7 +252,7 @@ export class ForecastRun {
   }
 
   #hostOnOutlet(device: string, outlet: string): string | undefined {
-    const isIt = (ref: { device: string; outlet: string }) => ref.device === device && ref.outlet === outlet
-    return this.state.policy.hosts.find(({ levels }) => levels.some((level) => level.some(isIt)))?.name
+    const matchesOutlet = (ref: { device: string; outlet: string }) => ref.device === device && ref.outlet === outlet
+    return this.state.policy.hosts.find(({ levels }) => levels.some((level) => level.some(matchesOutlet)))?.name
   }
 }

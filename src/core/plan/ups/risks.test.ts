@@ -1,11 +1,11 @@
 import { describe, expect, it } from 'vitest'
 import type { NightOptions, PowerNight } from '../../../../test/sim/power/power-night.ts'
 import { haTwo, night, three } from '../../../../test/sim/power/story.ts'
-import type { PowerPlanCluster } from '../../state/features/ups-site.ts'
+import type { PowerPlanCluster } from '../../state/features/ups-observation.ts'
 import type { UpsPolicy } from '../../state/ups-policy.ts'
-import { planRisks } from '../../ups/risks.ts'
+import { listPlanRisks } from '../../ups/risks.ts'
 
-const risksOf = (site: PowerNight) => planRisks(site.state, site.policy.ups as UpsPolicy)
+const risksOf = (site: PowerNight) => listPlanRisks(site.state, site.policy.ups as UpsPolicy)
 const of = (options: Partial<NightOptions>) => risksOf(night(options))
 const codes = (options: Partial<NightOptions>) => of(options).map(({ code, subject }) => `${code} ${subject}`)
 

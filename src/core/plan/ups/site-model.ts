@@ -1,11 +1,11 @@
-import { LRM_IDLE_MS } from '../../node-watchdog/holding.ts'
+import { LRM_IDLE_MS } from '../../node-watchdog/lrm.ts'
 import type { ActionResult, PlanAction } from '../../state/features/cluster-actions.ts'
-import type { PowerPlanCluster, PowerPlanGuest } from '../../state/features/ups-site.ts'
-import { feedsOf } from '../../state/initial.ts'
-import type { PeersView, State } from '../../state/types.ts'
+import type { PowerPlanCluster, PowerPlanGuest } from '../../state/features/ups-observation.ts'
+import { getClusterFeeds } from '../../state/initial.ts'
+import type { ClusterPeerStatus, State } from '../../state/types.ts'
 import type { UpsPolicy } from '../../state/ups-policy.ts'
-import type { At } from '../../time.ts'
-import { bootDurationKey, guestDurationKey, measuredMs, nodeDurationKey } from '../../ups/timing/learned.ts'
+import type { Instant } from '../../time.ts'
+import { bootDurationKey, guestDurationKey, measuredMs, nodeDurationKey } from '../../ups/timing/measured-durations.ts'
 
 /** The assumed time from power-on to the first reply, for a host whose boot has not been measured. */
 export const ASSUMED_BOOT_MS = 3 * 60_000
@@ -63,9 +63,9 @@ export class SiteModel {
   }
 
   answers(host: string, nowMs: number): boolean {
-    const known = this.#hosts.get(host)
-    if (known?.state !== 'going-down') return known?.state === 'up'
-    return nowMs < this.#shutdownStartMs(host, known) + RESPONDS_AFTER_SHUTDOWN_MS
+    const simulatedHost = this.#hosts.get(host)
+    if (simulatedHost?.state !== 'going-down') return simulatedHost?.state === 'up'
+    return nowMs < this.#shutdownStartMs(host, simulatedHost) + RESPONDS_AFTER_SHUTDOWN_MS
   }
 
   isOutletOn(host: string): boolean {
@@ -73,9 +73,9 @@ export class SiteModel {
   }
 
   switchOutlet(host: string, on: boolean, nowMs: number): void {
-    const known = this.#hosts.get(host)
-    if (known === undefined || known.outlet === on) return
-    known.outlet = on
+    const simulatedHost = this.#hosts.get(host)
+    if (simulatedHost === undefined || simulatedHost.outlet === on) return
+    simulatedHost.outlet = on
     if (on) this.boot(host, nowMs)
     else this.#powerOff(host)
   }
@@ -88,7 +88,7 @@ export class SiteModel {
   }
 
   powerLostAtMs(host: string): number | undefined {
-    return this.lost.find((each) => each.host === host)?.atMs
+    return this.lost.find((candidate) => candidate.host === host)?.atMs
   }
 
   /** When mains returns, boots a host that had lost power, as its firmware is assumed to do. */
@@ -119,7 +119,7 @@ export class SiteModel {
     return Math.min(Number.POSITIVE_INFINITY, ...hosts, ...guests)
   }
 
-  carryOut(action: PlanAction, nowMs: number): SimulatedAction {
+  executeAction(action: PlanAction, nowMs: number): SimulatedAction {
     switch (action.do) {
       case 'quiet-ha':
       case 'arm-ha':
@@ -127,8 +127,8 @@ export class SiteModel {
       case 'stop-guest': {
         const locked = this.#guests.get(action.cluster)?.find(({ guest }) => guest === action.guest)?.locked
         if (locked === true) return { afterMs: COMMAND_MS, end: () => GUEST_LOCKED_RESULT }
-        const tookMs = measuredMs(this.#state, guestDurationKey(action.cluster, action.guest)) ?? action.timeoutMs
-        return succeedAfter(Math.min(tookMs, action.timeoutMs), () =>
+        const durationMs = measuredMs(this.#state, guestDurationKey(action.cluster, action.guest)) ?? action.timeoutMs
+        return succeedAfter(Math.min(durationMs, action.timeoutMs), () =>
           this.#setGuest(action.cluster, action.guest, false),
         )
       }
@@ -138,8 +138,8 @@ export class SiteModel {
         return succeedAfter(COMMAND_MS, () => this.#shutDown(action.host, nowMs))
       case 'wake':
         return succeedAfter(COMMAND_MS, () => {
-          const isHeard = action.mac !== undefined || this.#isWokenByNode(action.host)
-          if (isHeard && this.#hosts.get(action.host)?.state === 'off') this.boot(action.host, nowMs)
+          const canWake = action.mac !== undefined || this.#canBeWokenByPeer(action.host)
+          if (canWake && this.#hosts.get(action.host)?.state === 'off') this.boot(action.host, nowMs)
         })
       case 'replicate':
         return succeedAfter(COMMAND_MS, () => this.#replicate(action))
@@ -151,31 +151,31 @@ export class SiteModel {
   #replicate({ cluster, job }: Extract<PlanAction, { do: 'replicate' }>): void {
     const site = this.#sites.get(cluster)
     if (site === undefined) return
-    const replication = site.replication.map((one) =>
-      one.job === job ? { ...one, lastSyncMs: Number.POSITIVE_INFINITY } : one,
+    const replication = site.replication.map((entry) =>
+      entry.job === job ? { ...entry, lastSyncMs: Number.POSITIVE_INFINITY } : entry,
     )
     this.#sites.set(cluster, { ...site, replication })
   }
 
   /** Proxmox can wake a node only from another running node, and only if its MAC address is configured. */
-  #isWokenByNode(host: string): boolean {
+  #canBeWokenByPeer(host: string): boolean {
     const site = [...this.#sites.values()].find(({ nodes }) => nodes.some((node) => node.host === host))
-    const own = site?.nodes.find((node) => node.host === host)
-    if (own === undefined || own.wakeable === false) return false
-    const lives = (node: PowerPlanCluster['nodes'][number]) =>
+    const targetNode = site?.nodes.find((node) => node.host === host)
+    if (targetNode === undefined || targetNode.wakeable === false) return false
+    const isNodeUp = (node: PowerPlanCluster['nodes'][number]) =>
       node.host === undefined ? node.online : this.#hosts.get(node.host)?.state === 'up'
-    return site?.nodes.some((node) => node !== own && lives(node)) === true
+    return site?.nodes.some((node) => node !== targetNode && isNodeUp(node)) === true
   }
 
   /** Returns the simulated state of each cluster. */
-  sites(at: At, nowMs: number): readonly PowerPlanCluster[] {
+  clusterStates(at: Instant, nowMs: number): readonly PowerPlanCluster[] {
     return [...this.#sites.values()].map((site) => this.#simulatedCluster(site, at, nowMs))
   }
 
   /** Returns the simulated membership view of each cluster. */
-  peers(at: At, nowMs: number): Readonly<Record<string, PeersView>> {
-    const views: Record<string, PeersView> = {}
-    for (const [cluster, view] of Object.entries(feedsOf(this.#state).peers)) {
+  peers(at: Instant, nowMs: number): Readonly<Record<string, ClusterPeerStatus>> {
+    const views: Record<string, ClusterPeerStatus> = {}
+    for (const [cluster, view] of Object.entries(getClusterFeeds(this.#state).peers)) {
       const isUp = (host: string) => this.#hosts.get(host)?.state === 'up'
       const site = this.#sites.get(cluster)
       const quorate = site === undefined ? view.quorate : this.#simulatedCluster(site, at, nowMs).trusted
@@ -184,31 +184,31 @@ export class SiteModel {
     return views
   }
 
-  #simulatedCluster(site: PowerPlanCluster, at: At, nowMs: number): PowerPlanCluster {
+  #simulatedCluster(site: PowerPlanCluster, at: Instant, nowMs: number): PowerPlanCluster {
     const isUp = (host: string | undefined, online: boolean) =>
       host === undefined ? online : this.#hosts.get(host)?.state === 'up'
     const nodes = site.nodes.map((node) => ({ ...node, online: isUp(node.host, node.online) }))
-    const change = site.nodes.reduce((all, node, index) => {
+    const voteDelta = site.nodes.reduce((sum, node, index) => {
       const isOnline = nodes[index]?.online === true
-      return all + (isOnline === node.online ? 0 : isOnline ? node.votes : -node.votes)
+      return sum + (isOnline === node.online ? 0 : isOnline ? node.votes : -node.votes)
     }, 0)
-    const quorum = site.quorum === undefined ? undefined : { ...site.quorum, present: site.quorum.present + change }
-    const quietFromMs = this.#haReleasedAtMs.get(site.cluster)
-    const isQuiet = quietFromMs !== undefined && quietFromMs <= nowMs
+    const quorum = site.quorum === undefined ? undefined : { ...site.quorum, present: site.quorum.present + voteDelta }
+    const haReleasedAtMs = this.#haReleasedAtMs.get(site.cluster)
+    const isHaReleased = haReleasedAtMs !== undefined && haReleasedAtMs <= nowMs
     const trusted = quorum === undefined ? site.trusted : quorum.present >= quorum.needed
     return {
       ...site,
       at,
       nodes,
       trusted,
-      guests: (this.#guests.get(site.cluster) ?? []).map((guest) => reportedGuestOf(guest, trusted ? nodes : [])),
+      guests: (this.#guests.get(site.cluster) ?? []).map((guest) => toReportedGuest(guest, trusted ? nodes : [])),
       quorum,
       ha: {
         ...site.ha,
-        quiet: isQuiet,
-        holding: isQuiet ? [] : site.ha.holding,
-        disarmed: quietFromMs !== undefined && site.ha.way === 'disarm',
-        services: quietFromMs === undefined ? site.ha.services : [],
+        quiet: isHaReleased,
+        holding: isHaReleased ? [] : site.ha.holding,
+        disarmed: haReleasedAtMs !== undefined && site.ha.way === 'disarm',
+        services: haReleasedAtMs === undefined ? site.ha.services : [],
       },
     }
   }
@@ -222,23 +222,23 @@ export class SiteModel {
   }
 
   #shutDown(host: string, nowMs: number): void {
-    const known = this.#hosts.get(host)
-    if (known?.state !== 'up') return
-    known.state = 'going-down'
-    known.changesAtMs = nowMs + COMMAND_MS + this.#shutdownDurationMs(host)
+    const simulatedHost = this.#hosts.get(host)
+    if (simulatedHost?.state !== 'up') return
+    simulatedHost.state = 'going-down'
+    simulatedHost.changesAtMs = nowMs + COMMAND_MS + this.#shutdownDurationMs(host)
   }
 
   /** Starts booting a host after an ON or a Wake-on-LAN packet. It responds once its boot time has passed. */
   boot(host: string, nowMs: number): void {
-    const known = this.#hosts.get(host)
-    if (known === undefined) return
-    known.state = 'booting'
-    known.changesAtMs = nowMs + (measuredMs(this.#state, bootDurationKey(host)) ?? ASSUMED_BOOT_MS)
+    const simulatedHost = this.#hosts.get(host)
+    if (simulatedHost === undefined) return
+    simulatedHost.state = 'booting'
+    simulatedHost.changesAtMs = nowMs + (measuredMs(this.#state, bootDurationKey(host)) ?? ASSUMED_BOOT_MS)
   }
 
   #finishBoot(name: string, host: SimulatedHost, nowMs: number): void {
     host.state = 'up'
-    for (const guest of this.#guestsOn(name)) {
+    for (const guest of this.#listHostGuests(name)) {
       if (guest.onboot && !guest.ha) guest.startsAtMs = nowMs + ONBOOT_DELAY_MS
     }
   }
@@ -248,7 +248,7 @@ export class SiteModel {
     if (host === undefined) return
     host.state = 'off'
     host.changesAtMs = undefined
-    for (const guest of this.#guestsOn(name)) {
+    for (const guest of this.#listHostGuests(name)) {
       guest.running = false
       guest.startsAtMs = undefined
     }
@@ -258,8 +258,8 @@ export class SiteModel {
    * Simulates disarming or arming HA. If the services are only set to `ignored`, the LRMs keep their watchdogs for
    * another ten minutes.
    */
-  #setHa({ do: what, cluster, method }: Extract<PlanAction, { do: 'quiet-ha' | 'arm-ha' }>, nowMs: number): void {
-    if (what === 'quiet-ha') {
+  #setHa({ do: actionType, cluster, method }: Extract<PlanAction, { do: 'quiet-ha' | 'arm-ha' }>, nowMs: number): void {
+    if (actionType === 'quiet-ha') {
       this.#haReleasedAtMs.set(cluster, nowMs + (method === 'ignore' ? LRM_IDLE_MS : 0))
       return
     }
@@ -268,32 +268,32 @@ export class SiteModel {
   }
 
   #setGuest(cluster: string, id: string, running: boolean): void {
-    const guest = this.#guests.get(cluster)?.find((each) => each.guest === id)
+    const guest = this.#guests.get(cluster)?.find((candidate) => candidate.guest === id)
     if (guest !== undefined) Object.assign(guest, { running })
   }
 
-  #guestsOn(host: string): readonly SimulatedGuest[] {
+  #listHostGuests(host: string): readonly SimulatedGuest[] {
     const found: SimulatedGuest[] = []
     for (const site of this.#sites.values()) {
-      const node = site.nodes.find((each) => each.host === host)?.node
+      const node = site.nodes.find((candidate) => candidate.host === host)?.node
       for (const guest of this.#guests.get(site.cluster) ?? []) if (guest.node === node) found.push(guest)
     }
     return found
   }
 }
 
-function succeedAfter(afterMs: number, act: () => void): SimulatedAction {
+function succeedAfter(afterMs: number, apply: () => void): SimulatedAction {
   return {
     afterMs,
     end: () => {
-      act()
+      apply()
       return SUCCESS_RESULT
     },
   }
 }
 
 /** The state of a guest is not reported while its node is offline or lacks quorum. */
-function reportedGuestOf(
+function toReportedGuest(
   { startsAtMs: _, running, ...guest }: SimulatedGuest,
   nodes: PowerPlanCluster['nodes'],
 ): PowerPlanGuest {

@@ -1,5 +1,5 @@
-import { durationText, list } from '../../phrase.ts'
-import type { At } from '../../time.ts'
+import { formatDurationText, formatList } from '../../format.ts'
+import type { Instant } from '../../time.ts'
 
 /**
  * The actions on a Proxmox cluster. Each is idempotent, so it is resent if its result is lost. Guests are identified
@@ -62,15 +62,17 @@ export type HaRequestedState = { readonly sid: string; readonly request: string 
 
 export type CephFlag = 'pause' | 'nodown' | 'nobackfill' | 'norebalance' | 'norecover' | 'noout'
 
-export type ActionOf<Kind extends ClusterAction['do']> = Extract<ClusterAction, { readonly do: Kind }>
+export type ClusterActionByKind<Kind extends ClusterAction['do']> = Extract<ClusterAction, { readonly do: Kind }>
 
 /** An action of the power failure plan, which never migrates guests. */
-export type ActionWithCluster = Exclude<ClusterAction, ActionOf<'migrate-guest'>> & { readonly cluster: string }
+export type PowerPlanClusterAction = Exclude<ClusterAction, ClusterActionByKind<'migrate-guest'>> & {
+  readonly cluster: string
+}
 
 /**
  * A cluster action together with its stored ID. If there is no result after `limitMs`, the outcome counts as unclear.
  */
-export type PlanAction = ActionWithCluster & { readonly id: string; readonly limitMs: number }
+export type PlanAction = PowerPlanClusterAction & { readonly id: string; readonly limitMs: number }
 
 /**
  * The result of an action. `failed` means that it definitely had no effect; `unclear` means that it may have had one,
@@ -89,14 +91,14 @@ export function describeAction(action: ClusterAction & { readonly cluster: strin
     case 'quiet-ha':
       return action.method === 'disarm'
         ? `disarm HA in cluster ${action.cluster}, so that no node fences itself`
-        : `set ${list(action.services.map(({ sid }) => sid))} to ignored in cluster ${action.cluster}, so that HA releases the node watchdogs ten minutes later`
+        : `set ${formatList(action.services.map(({ sid }) => sid))} to ignored in cluster ${action.cluster}, so that HA releases the node watchdogs ten minutes later`
     case 'arm-ha':
       return `arm HA in cluster ${action.cluster} again`
     case 'ceph-flags':
-      return `${action.set ? 'set' : 'clear'} Ceph's ${list(action.flags)} in cluster ${action.cluster}`
+      return `${action.set ? 'set' : 'clear'} Ceph's ${formatList(action.flags)} in cluster ${action.cluster}`
     case 'stop-guest':
       if (action.force === true) return `stop ${action.guest} on ${action.node} at once`
-      return `shut down ${action.guest} on ${action.node}, and force it off after ${durationText(action.timeoutMs)}`
+      return `shut down ${action.guest} on ${action.node}, and force it off after ${formatDurationText(action.timeoutMs)}`
     case 'start-guest':
       return `start ${action.guest} on ${action.node}`
     case 'migrate-guest':
@@ -114,16 +116,16 @@ export function describeAction(action: ClusterAction & { readonly cluster: strin
  * The stored record of an action and its retries. The record is part of the state of the feature that sends the action,
  * so it is committed before the action is sent.
  */
-export type Attempt = {
+export type ActionAttempt = {
   readonly attempts: number
   /** The ID of the action that is in flight, if any. Results of other actions are ignored. */
   readonly actionId?: string
-  readonly askedAt?: At
+  readonly askedAt?: Instant
   /** An action that has no result by this time counts as lost. */
-  readonly lostAt?: At
+  readonly lostAt?: Instant
   /** Whether the last action was accepted. An accepted action is repeated only if it turns out to have no effect. */
   readonly taken?: boolean
   /** The earliest time of the next retry. */
-  readonly nextAt?: At
+  readonly nextAt?: Instant
   readonly lastError?: string
 }

@@ -1,4 +1,4 @@
-import type { At } from '../../time.ts'
+import type { Instant } from '../../time.ts'
 
 /**
  * The stored request to disarm or arm one node's watchdog. HA is disarmed for the whole cluster; only watchdog-mux is
@@ -13,10 +13,10 @@ export type DisarmRow = {
   readonly mode: 'freeze' | 'ignore'
   readonly by: string
   readonly reason?: string
-  readonly madeAt: At
+  readonly madeAt: Instant
   /** The duration of a temporary disarm, and the deadline at which the watchdog is armed again. */
   readonly forMs?: number
-  readonly rearmAt?: At
+  readonly rearmAt?: Instant
   /** Whether the operator accepts that a reset of the node could cost quorum. */
   readonly acceptsQuorumLoss: boolean
   /**
@@ -27,15 +27,15 @@ export type DisarmRow = {
   /** Whether watchdog-mux has been, or is about to be, masked or stopped. */
   readonly muxModified: boolean
   /** The time at which the current goal (armed or disarmed) was set. */
-  readonly since: At
+  readonly since: Instant
   /** The time at which HA was last asked to arm or disarm for the current goal. */
-  readonly askedAt?: At
+  readonly askedAt?: Instant
   /** The time at which the node's watchdog reached the requested state. */
-  readonly settledAt?: At
+  readonly settledAt?: Instant
   /** A status message for the user. */
   readonly note: string
 }
 
-export function disarmKeyOf({ cluster, node }: { readonly cluster: string; readonly node: string }): string {
+export function disarmKey({ cluster, node }: { readonly cluster: string; readonly node: string }): string {
   return `${cluster}/${node}`
 }

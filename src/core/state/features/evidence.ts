@@ -1,9 +1,9 @@
-import type { At } from '../../time.ts'
+import type { Instant } from '../../time.ts'
 
 /**
  * What a probe type can prove about a host: that its kernel runs, that its userland runs, or nothing (as for a BMC).
  */
-export type Proof = 'kernel' | 'userland' | 'none'
+export type LivenessLevel = 'kernel' | 'userland' | 'none'
 
 /**
  * The outcome of a probe. `silence` means that it ran and got no reply. `probe-broken` means that it could not run
@@ -23,9 +23,9 @@ export type Evidence = {
    */
   readonly round: number
   readonly says: ProbeOutcome
-  readonly proves: Proof
-  readonly sentAt: At
-  readonly receivedAt: At
+  readonly proves: LivenessLevel
+  readonly sentAt: Instant
+  readonly receivedAt: Instant
   /** A short description for the user, such as `12.3 ms`, `connection refused` or `fping is not installed`. */
   readonly detail: string
   /** Whether the probe could not be sent because the host name does not resolve. */

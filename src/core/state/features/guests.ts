@@ -1,5 +1,5 @@
 import type { EventCode } from '../../codes.ts'
-import type { At } from '../../time.ts'
+import type { Instant } from '../../time.ts'
 
 /** The actions that QEMU can take when a watchdog expires (`$watchdog_fmt` in PVE/QemuServer.pm, qemu-server 9.2.6). */
 export const WATCHDOG_ACTIONS = ['reset', 'shutdown', 'poweroff', 'pause', 'debug', 'none'] as const
@@ -16,7 +16,7 @@ export type WatchdogDevice = { readonly model: string; readonly action: Watchdog
 
 /** Parses a VM's `watchdog` setting, in which both the model and the action are optional. */
 export function parseWatchdogSetting(setting: string): WatchdogDevice {
-  const action = WATCHDOG_ACTIONS.find((each) => setting.includes(`action=${each}`)) ?? 'reset'
+  const action = WATCHDOG_ACTIONS.find((candidate) => setting.includes(`action=${candidate}`)) ?? 'reset'
   return { model: setting.includes('ib700') ? 'ib700' : 'i6300esb', action }
 }
 
@@ -84,14 +84,14 @@ export type GuestRecord = {
    * The last time that the VM's watchdog fired, and the sources that reported it. `unlogged` counts the expiries that
    * have not appeared in the node's journal yet.
    */
-  readonly last?: { readonly at: At; readonly seenBy: readonly ResetSource[]; readonly unlogged: number }
+  readonly last?: { readonly at: Instant; readonly seenBy: readonly ResetSource[]; readonly unlogged: number }
   /** The newest lines of the node's journal that were already counted as expiries. */
   readonly lines: readonly string[]
   /**
    * The resets that the watchdog performed in the last 24 hours and in this outage, which count towards the reset
    * limits.
    */
-  readonly resets: readonly At[]
+  readonly resets: readonly Instant[]
   readonly outageResets: number
   /** Facts that are valid only for one QEMU process. */
   readonly run: {
@@ -110,33 +110,33 @@ export type GuestRecord = {
  */
 export type GuestObservations = {
   readonly sample?: VmSample
-  readonly sampledAt?: At
-  readonly faults?: { readonly count: number; readonly changedAt: At }
+  readonly sampledAt?: Instant
+  readonly faults?: { readonly count: number; readonly changedAt: Instant }
   /** An unexplained reset of the page fault counter between `from` and `at`. */
-  readonly restart?: { readonly from: At; readonly at: At }
+  readonly restart?: { readonly from: Instant; readonly at: Instant }
   /** The time at which qmeventd last logged a reset of any kind. */
-  readonly loggedResetAt?: At
+  readonly loggedResetAt?: Instant
   readonly boot?: GuestBoot
-  readonly visitedAt?: At
+  readonly lastCheckedAt?: Instant
   /** The time of the last disk or network activity, agent reply or probe reply. */
-  readonly aliveAt?: At
+  readonly lastAliveAt?: Instant
   /** The time since which the VM has been `running` without any sign of life. */
-  readonly stillSince?: At
+  readonly inactiveSince?: Instant
   /** The number of unanswered guest agent pings since the VM last showed a sign of life. */
   readonly misses?: number
   /** The time of the first unanswered ping since the agent last replied, regardless of other signs of life. */
-  readonly agentLostAt?: At
-  readonly probesDead?: boolean
-  readonly healthySince?: At
+  readonly agentLostAt?: Instant
+  readonly areProbesDown?: boolean
+  readonly healthySince?: Instant
   /** The last time at which an external cause explained the VM's inactivity. */
-  readonly excusedAt?: At
+  readonly inactivityExplainedAt?: Instant
 }
 
-export type GuestMonitorState = { readonly record: GuestRecord; readonly signs: GuestObservations }
+export type GuestMonitorState = { readonly record: GuestRecord; readonly observations: GuestObservations }
 
 export const INITIAL_GUEST_MONITOR_STATE: GuestMonitorState = {
   record: { counts: { watchdog: 0, probable: 0, recovery: 0 }, lines: [], resets: [], outageResets: 0, run: {} },
-  signs: {},
+  observations: {},
 }
 
 export type GuestEvent = { readonly code: EventCode; readonly sentence: string }

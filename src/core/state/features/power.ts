@@ -1,14 +1,17 @@
-import { list } from '../../phrase.ts'
-import type { At } from '../../time.ts'
+import { formatList } from '../../format.ts'
+import type { Instant } from '../../time.ts'
 
 /** The sources of power requests, from the highest priority to the lowest. */
-export const PURPOSES = ['operator', 'ups', 'maintenance', 'update', 'recovery'] as const
-export type Purpose = (typeof PURPOSES)[number]
+export const REQUEST_PURPOSES = ['operator', 'ups', 'maintenance', 'update', 'recovery'] as const
+export type RequestPurpose = (typeof REQUEST_PURPOSES)[number]
 
-export type Goal = 'on' | 'off' | 'cycle' | 'hands-off'
+export type PowerGoal = 'on' | 'off' | 'cycle' | 'hands-off'
 
 /** The expiry of a request. With `release`, it lasts until its owner ends it. */
-export type RequestExpiry = { readonly at: At } | { readonly renewedAt: At; readonly ttlMs: number } | 'release'
+export type RequestExpiry =
+  | { readonly at: Instant }
+  | { readonly renewedAt: Instant; readonly ttlMs: number }
+  | 'release'
 
 /**
  * A request to change or protect the power state of a host or outlet. A request does nothing by itself;
@@ -25,15 +28,15 @@ export type PowerRequest = {
    * The target, which is a host's name, `outlet:DEVICE/OUTLET` for an outlet without a host, or `*` to pause all hosts.
    */
   readonly target: string
-  readonly purpose: Purpose
+  readonly purpose: RequestPurpose
   /** The user or component that made the request, such as `cli:root` or `recovery`. */
   readonly by: string
   readonly reason: string
-  readonly goal: Goal
+  readonly goal: PowerGoal
   /** The kinds of request that are ignored for the same target while this request exists. */
-  readonly blocks: readonly Purpose[]
+  readonly blocks: readonly RequestPurpose[]
   readonly until: RequestExpiry
-  readonly madeAt: At
+  readonly madeAt: Instant
   /** Whether the operator allows a protected outlet to be switched for this request. */
   readonly overridesProtected?: boolean
   /** Whether this is a supervised cycle that verifies which outlet powers the host. */
@@ -50,8 +53,8 @@ export function outletKey(ref: DeviceRef): string {
 }
 
 /** Formats outlets for a message, such as `outlet strip/1` or `outlets left/1 and right/1`. */
-export function outletList(legs: readonly { readonly ref: DeviceRef }[]): string {
-  return `${legs.length === 1 ? 'outlet' : 'outlets'} ${list(legs.map(({ ref }) => outletKey(ref)))}`
+export function formatOutletList(outlets: readonly { readonly ref: DeviceRef }[]): string {
+  return `${outlets.length === 1 ? 'outlet' : 'outlets'} ${formatList(outlets.map(({ ref }) => outletKey(ref)))}`
 }
 
 /** The name of each kind of power operation in messages. */
@@ -67,12 +70,12 @@ export type ReportedFault = {
 }
 
 /** One reading of an outlet. `watts` is undefined if the device has no meter. */
-export type Reading = {
+export type TimedOutletReading = {
   readonly state: 'on' | 'off' | 'unknown'
   readonly watts?: number
   readonly alias?: string
   readonly faults?: readonly ReportedFault[]
-  readonly at: At
+  readonly at: Instant
 }
 
 export type OutletStep = 'planned' | 'arming' | 'turning-off' | 'off' | 'turning-on' | 'settling' | 'on'
@@ -81,23 +84,23 @@ export type OutletStep = 'planned' | 'arming' | 'turning-off' | 'off' | 'turning
 export type OutletProgress = {
   readonly ref: DeviceRef
   /** The reading from before the operation switched the outlet, or undefined until it has been read. */
-  readonly before?: Reading
-  readonly last?: Reading
+  readonly before?: TimedOutletReading
+  readonly last?: TimedOutletReading
   readonly step: OutletStep
   readonly identityOk?: boolean
   /** The number of attempts of the current step. */
   readonly attempts: number
   /** The earliest time at which the next command for this outlet may be sent. */
-  readonly nextAt?: At
+  readonly nextAt?: Instant
   /** The time at which the device's timer will turn the outlet on, if it is armed. */
-  readonly deviceTimerAt?: At
+  readonly deviceTimerAt?: Instant
   readonly timerArmed?: 'yes' | 'refused' | 'disarmed'
   /** The time until which an OFF that was sent may still take effect. */
-  readonly offMayLandUntil?: At
+  readonly offMayLandUntil?: Instant
   /** The time at which the first OFF command was committed. From then on, the watchdog must turn the outlet back on. */
-  readonly offCommittedAt?: At
-  readonly offConfirmedAt?: At
-  readonly onSentAt?: At
+  readonly offCommittedAt?: Instant
+  readonly offConfirmedAt?: Instant
+  readonly onSentAt?: Instant
   /** The command in flight, if any. */
   readonly command?: string
   readonly lastError?: { readonly code: string; readonly sentence: string }
@@ -112,7 +115,7 @@ export type PowerOperation = {
   readonly id: string
   readonly target: string
   readonly kind: 'cycle' | 'off' | 'on'
-  readonly purpose: Purpose
+  readonly purpose: RequestPurpose
   readonly reason: string
   /** The level of power devices in use: 0 is the first choice, and each further level is a fallback. */
   readonly level: number
@@ -128,18 +131,18 @@ export type PowerOperation = {
   /** Descriptions of the evidence that led to the operation. */
   readonly evidence: readonly string[]
   readonly phase: OperationPhase
-  readonly createdAt: At
+  readonly createdAt: Instant
   readonly holdMs: number
-  readonly allOffAt?: At
+  readonly allOffAt?: Instant
   /**
    * The time at which a restarted process first found the outlets off. They stay off for at most `holdMs` from then.
    */
-  readonly holdSeenAt?: At
-  readonly mustBeOnBy?: At
+  readonly holdSeenAt?: Instant
+  readonly mustBeOnBy?: Instant
   /** The final probe of the host before the first OFF. */
   readonly finalProbe?: {
-    readonly askedAt: At
-    readonly answeredAt?: At
+    readonly askedAt: Instant
+    readonly answeredAt?: Instant
     readonly alive?: boolean
     readonly sentence?: string
     /**
@@ -165,12 +168,15 @@ export type PowerOperation = {
    */
   readonly othersUnresponsive?: readonly string[]
   readonly mappingProbes?: number
-  readonly turningOnSince?: At
+  readonly turningOnSince?: Instant
   readonly onFailureReported?: boolean
 }
 
 /** Reports whether a request or an operation is the power cut of a recovery test, which cuts a running host. */
-export function isProofCut({ purpose, verifiesMapping }: Pick<PowerRequest, 'purpose' | 'verifiesMapping'>): boolean {
+export function isRecoveryTestCut({
+  purpose,
+  verifiesMapping,
+}: Pick<PowerRequest, 'purpose' | 'verifiesMapping'>): boolean {
   return purpose === 'update' && verifiesMapping === true
 }
 
@@ -189,7 +195,7 @@ export type Command = {
   readonly attempt: number
   readonly epoch: number
   /** The deadline for sending an OFF command. After it, the command is dropped. */
-  readonly sendBefore: At
+  readonly sendBefore: Instant
   /**
    * The number of seconds after which the device turns the outlet on by itself. It is set for the `arm` command and for
    * the `off` command that follows.
@@ -204,7 +210,7 @@ export type Command = {
 export type CommandResult =
   | {
       readonly outcome: 'ok'
-      readonly reading?: Reading
+      readonly reading?: TimedOutletReading
       readonly identity?: { readonly deviceId: string; readonly model: string }
     }
   | { readonly outcome: 'ambiguous' | 'failed' | 'not-sent'; readonly code: string; readonly sentence: string }
@@ -218,4 +224,4 @@ export type OutletFault = {
   readonly remedy: string
 }
 
-export const AUTOMATIC_PURPOSES: readonly Purpose[] = ['recovery', 'update', 'ups']
+export const AUTOMATIC_PURPOSES: readonly RequestPurpose[] = ['recovery', 'update', 'ups']

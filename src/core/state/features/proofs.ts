@@ -1,4 +1,4 @@
-import type { At } from '../../time.ts'
+import type { Instant } from '../../time.ts'
 
 /** The measured durations of a recovery or of its test, in milliseconds. Each is undefined if it was not measured. */
 export type RecoveryTimes = {
@@ -19,7 +19,7 @@ export type RecoveryTimes = {
  * Records that a host went down when its outlets were cycled and came back afterwards, in a test or in a real recovery.
  */
 export type RecoveryProof = RecoveryTimes & {
-  readonly at: At
+  readonly at: Instant
   readonly by: 'test' | 'recovery'
   /** The outlets that were cycled, as `DEVICE/OUTLET`. */
   readonly outlets: readonly string[]
@@ -52,31 +52,31 @@ export type ProofProgress = {
   readonly outlets: readonly string[]
   readonly mappingHash: string
   /** A rough estimate of when the host will be back in service. */
-  readonly expectedEndAt: At
+  readonly expectedEndAt: Instant
   readonly acceptsRisk?: boolean
   /** The evidence that the outlets power this host. The power is never cut while this is undefined. */
   readonly evidence?: 'proven' | 'load' | 'accepted'
   /** Set until the load test has a result. The samples alternate between idle and load, starting with idle. */
   readonly load?: { readonly pulses: number; readonly samples: readonly MeterSample[] }
-  readonly cut?: ProofCut
+  readonly cut?: RecoveryTestCut
   /** The time at which Wake-on-LAN was first tried, because the host had not booted by itself. */
-  readonly wokenAt?: At
+  readonly wokenAt?: Instant
   readonly times: RecoveryTimes
-  readonly outcome?: { readonly ok: boolean; readonly code: string; readonly sentence: string; readonly at: At }
+  readonly outcome?: { readonly ok: boolean; readonly code: string; readonly sentence: string; readonly at: Instant }
 }
 
 /** A test's most recent request to cut the power, and the outcome of that request. */
-export type ProofCut = {
+export type RecoveryTestCut = {
   readonly attempt: number
   readonly node: string
-  readonly askedAt: At
+  readonly askedAt: Instant
   /** The start counter of the watchdog process that checked the host. After a restart, the host is checked again. */
   readonly epoch: number
   /** Whether the power operation has passed its checks, so that an OFF may have been sent. */
   readonly hasBegun?: boolean
   /** The times at which the outlets were verified off and turned on. They are set only if the cycle completed. */
-  readonly offAt?: At
-  readonly onAt?: At
+  readonly offAt?: Instant
+  readonly onAt?: Instant
   /** The reason why the operation was cancelled or ended early. */
   readonly failure?: { readonly code: string; readonly sentence: string }
 }

@@ -18,7 +18,7 @@ export type HostFacts = {
   readonly servicesDown: readonly string[]
   readonly problems: readonly HostProblem[]
   /** The cluster storages that this host serves, and the types of storage service that it provides to any client. */
-  readonly serves?: readonly string[]
+  readonly servedStorages?: readonly string[]
   /** The server addresses of the cluster's other storages, keyed by storage name. */
   readonly storageServers?: Readonly<Record<string, readonly string[]>>
   /** The state of the upgrade unit, if it was queried. */
@@ -39,7 +39,7 @@ export type BootFacts = {
    * The reason why the boot loader cannot clear a one-shot entry, such as `GRUB cannot write to LVM`. The field is
    * undefined if one-shot entries work.
    */
-  readonly noOneShot?: string
+  readonly oneShotUnsupportedReason?: string
   /** The previous kernel, which is the boot default while a new kernel is being tried. */
   readonly fallbackKernel?: string
 }

@@ -1,8 +1,8 @@
 import type { Result } from '../../result.ts'
-import type { At } from '../../time.ts'
+import type { Instant } from '../../time.ts'
 import type { HaRequestedState } from './cluster-actions.ts'
 import type { HostFacts, PendingUpgrade } from './update-host.ts'
-import type { PowerPlanGuest } from './ups-site.ts'
+import type { PowerPlanGuest } from './ups-observation.ts'
 
 /** The hosts whose state an update needs for its next step. The cluster of each host is read as well. */
 export type ObservationRequest = readonly {
@@ -12,13 +12,13 @@ export type ObservationRequest = readonly {
   /** If set, `apt-get update` is run and the upgrade is simulated. */
   readonly packages?: { readonly securityOnly: boolean }
   /** Whether to query the possible migration targets of the host's running guests. */
-  readonly mobility: boolean
+  readonly migrationConstraints: boolean
 }[]
 
 /** One observation of the hosts and clusters. An update always decides from a fresh observation. */
 export type UpdateObservation = {
   /** The time at which the last host was read. The clusters are read after that. */
-  readonly at: At
+  readonly at: Instant
   /** Local time, in minutes since Monday 00:00. */
   readonly minuteOfWeek: number
   /** Names of firing alerts that block an update. */
@@ -26,7 +26,7 @@ export type UpdateObservation = {
   /** Whether Ansible is patching guests. */
   readonly patching: boolean
   /** The state of each cluster. An entry is undefined unless a node with quorum responded during this observation. */
-  readonly sites: Readonly<Record<string, UpdateClusterState | undefined>>
+  readonly clusterStates: Readonly<Record<string, UpdateClusterState | undefined>>
   readonly hosts: Readonly<Record<string, HostObservation>>
 }
 
@@ -34,7 +34,7 @@ export type HostObservation = {
   readonly inspected: Result<{ facts: HostFacts }>
   readonly checked?: Result<{ pending: PendingUpgrade }>
   /** The migration constraints by guest ID, such as `qemu/100`. */
-  readonly mobility: Readonly<Record<string, Result<{ value: MigrationConstraints }>>>
+  readonly migrationConstraints: Readonly<Record<string, Result<{ value: MigrationConstraints }>>>
 }
 
 /** The constraints that Proxmox reports for migrating a guest. */
@@ -46,9 +46,9 @@ export type MigrationConstraints = {
   /** The guest's volumes, including those that only a snapshot or a pending change refers to. */
   readonly volumes?: readonly Volume[]
   /** The reason why each excluded node cannot take the guest. */
-  readonly refusedBy: Readonly<Record<string, string>>
+  readonly exclusionReasons: Readonly<Record<string, string>>
   /** The nodes to which a strict HA rule or a restricted HA group confines the guest. */
-  readonly confinedTo?: readonly string[]
+  readonly haAllowedNodes?: readonly string[]
 }
 
 export type Volume = {
@@ -80,7 +80,7 @@ export type QuorumMargin = {
   /** The votes that are missing because nodes are offline or the QDevice is not responding. */
   readonly missingVotes: number
   /** Whether losing each online node would cost quorum. */
-  readonly losingCosts: Readonly<Record<string, boolean>>
+  readonly isQuorumCritical: Readonly<Record<string, boolean>>
   /**
    * The quorum margin of the nodes that still reach the QDevice. It is set only if some nodes have lost contact with
    * the QDevice. The other fields then describe the nodes without contact, and are used for decisions because those
@@ -95,7 +95,7 @@ export type UpdateClusterState = {
   /** The node that also runs the server of the cluster's QDevice, if any. */
   readonly qdeviceNode?: string
   /** A description of any disagreement between the nodes about the state of the cluster. */
-  readonly doubt?: string
+  readonly uncertaintyReason?: string
   readonly nodes: readonly UpdateNode[]
   readonly guests: readonly UpdateGuest[]
   readonly ha: {
@@ -109,7 +109,7 @@ export type UpdateClusterState = {
     /** Whether HA can be disarmed as a whole, which needs pve-ha-manager 5.1.3. */
     readonly canDisarm: boolean
     /** The reason why HA cannot be made to release the watchdogs at all, such as a missing privilege. */
-    readonly cannotRelease?: string
+    readonly disarmBlocker?: string
   }
   /** One message for each node that is running a backup, migration or similar task. */
   readonly tasks: readonly string[]
@@ -135,10 +135,10 @@ export type UpdateNode = {
   readonly inMaintenance: boolean
   readonly stopping: boolean
   /** Whether Proxmox is still starting the node's `onboot` guests. */
-  readonly startsGuests: boolean
+  readonly isStartingGuests: boolean
   readonly memoryBytes: number
   /** The memory that the node uses apart from its guests, for its services, Ceph and the ZFS cache. */
-  readonly ownMemoryBytes: number
+  readonly overheadMemoryBytes: number
   /** The node's active storages. */
   readonly storages: readonly UpdateStorage[]
 }

@@ -1,6 +1,6 @@
 import type { Hold } from '../../codes.ts'
-import type { At } from '../../time.ts'
-import type { ActionOf, ActionResult, Attempt, HaReleaseMethod } from './cluster-actions.ts'
+import type { Instant } from '../../time.ts'
+import type { ActionAttempt, ActionResult, ClusterActionByKind, HaReleaseMethod } from './cluster-actions.ts'
 import type { ProofOptions, ProofProgress } from './proofs.ts'
 import type { HostAction } from './update-host.ts'
 import type { UpdateObservation } from './update-observation.ts'
@@ -56,7 +56,7 @@ export type UpdateOrder = { readonly by: string } & (
 export type UpdateRun = {
   readonly id: string
   readonly by: string
-  readonly startedAt: At
+  readonly startedAt: Instant
   /**
    * The start time in seconds, used in unit names on the hosts. `startedAt` is unsuitable, because another instance
    * converts it to its own clock.
@@ -77,11 +77,16 @@ export type UpdateRun = {
   readonly turn: number
   readonly lastAction?: SentAction
   /** Set while the run waits for a temporary condition. Its deadlines, if any, count from `since` and `briefSince`. */
-  readonly waiting?: { readonly code: string; readonly sentence: string; readonly since?: At; readonly briefSince?: At }
+  readonly waiting?: {
+    readonly code: string
+    readonly sentence: string
+    readonly since?: Instant
+    readonly briefSince?: Instant
+  }
   /** Set while the run waits for `updates resume`. `by` is undefined if the run paused itself. */
-  readonly paused?: { readonly code: string; readonly sentence: string; readonly at: At; readonly by?: string }
+  readonly paused?: { readonly code: string; readonly sentence: string; readonly at: Instant; readonly by?: string }
   readonly abortedBy?: string
-  readonly ended?: { readonly at: At; readonly sentence: string }
+  readonly ended?: { readonly at: Instant; readonly sentence: string }
 }
 
 /** The steps of a host's update, in their usual order. */
@@ -106,9 +111,9 @@ export type HostUpdate = {
   readonly cluster: string
   readonly step: HostStep
   /** The time at which the step began. */
-  readonly since: At
-  readonly startedAt?: At
-  readonly finishedAt?: At
+  readonly since: Instant
+  readonly startedAt?: Instant
+  readonly finishedAt?: Instant
   /**
    * The result so far. `incomplete` means that packages may have changed, but the host has not been verified to work
    * with them.
@@ -116,7 +121,7 @@ export type HostUpdate = {
   readonly result: 'not-updated' | 'incomplete' | 'updated' | 'up-to-date'
   /** The result of the last check. `restartsCluster` is true if a package restarts corosync, HA or the network. */
   readonly work?: {
-    readonly at: At
+    readonly at: Instant
     readonly packages: number
     readonly rebootReasons: readonly string[]
     readonly restartsCluster: boolean
@@ -154,8 +159,8 @@ export type HostUpdate = {
   readonly upgrade?: {
     readonly attempt: number
     readonly state: 'missing' | 'running' | 'done' | 'failed'
-    readonly since: At
-    readonly unreachableSince?: At
+    readonly since: Instant
+    readonly unreachableSince?: Instant
   }
   /** The boot ID before the reboot, the kernel expected after it, and the number of power cycles requested. */
   readonly reboot?: {
@@ -204,9 +209,9 @@ export type GuestMove = Placement & {
   readonly returns: number
 }
 
-export type UpdateWork =
+export type UpdateActionPayload =
   | HostAction
-  | ActionOf<'migrate-guest' | 'stop-guest' | 'start-guest' | 'ceph-flags' | 'quiet-ha' | 'arm-ha' | 'wake'>
+  | ClusterActionByKind<'migrate-guest' | 'stop-guest' | 'start-guest' | 'ceph-flags' | 'quiet-ha' | 'arm-ha' | 'wake'>
 
 /**
  * An update action together with its stored ID. If there is no result after `limitMs`, the outcome counts as unclear.
@@ -215,12 +220,12 @@ export type UpdateAction = {
   readonly id: string
   readonly cluster: string
   readonly host: string
-  readonly work: UpdateWork
+  readonly work: UpdateActionPayload
   readonly limitMs: number
 }
 
 /** The last action that an update sent. Actions run one at a time, so a single record is enough. */
-export type SentAction = Attempt & {
+export type SentAction = ActionAttempt & {
   readonly id: string
   /** A description of the action in the imperative. */
   readonly what: string
@@ -229,7 +234,7 @@ export type SentAction = Attempt & {
   /** The start counter of the watchdog process that sent the action. A later process never receives the result. */
   readonly epoch: number
   /** The time at which the action finished, or was sent if it has no result yet. */
-  readonly at: At
+  readonly at: Instant
   readonly result?: ActionResult
 }
 

@@ -1,7 +1,7 @@
-import type { At } from '../../time.ts'
+import type { Instant } from '../../time.ts'
 import type { StagePolicy, UpsHostPolicy } from '../ups-policy.ts'
-import type { Attempt, CephFlag, HaRequestedState } from './cluster-actions.ts'
-import type { UpsReading } from './ups-site.ts'
+import type { ActionAttempt, CephFlag, HaRequestedState } from './cluster-actions.ts'
+import type { UpsReading } from './ups-observation.ts'
 
 export type UpsPowerSource = 'mains' | 'battery' | 'unknown'
 
@@ -11,13 +11,13 @@ export type StoredUpsState = {
   /** The last reported power source. */
   readonly supply: UpsPowerSource
   /** The time at which the power source last changed. */
-  readonly since: At
-  readonly lastReplyAt: At
+  readonly since: Instant
+  readonly lastReplyAt: Instant
   /**
    * The last time at which the UPS was found on mains power after being on battery or unreachable. Its hosts may have
    * lost power before then.
    */
-  readonly restoredAt?: At
+  readonly restoredAt?: Instant
   readonly low: boolean
   /**
    * The state of the UPS's forced shutdown flag. `latched` means that the flag was already set at the first poll, so it
@@ -41,9 +41,9 @@ export type LiveUpsState = {
   /** The most recent poll that showed the power source. */
   readonly heard?: UpsReading
   /** The time since which no poll has shown the power source. */
-  readonly silentSince?: At
+  readonly silentSince?: Instant
   /** The charge when the UPS began to report `OL DISCHRG`, which can mean either mains or battery. */
-  readonly discharging?: { readonly at: At; readonly chargePercent: number }
+  readonly discharging?: { readonly at: Instant; readonly chargePercent: number }
   /** The ongoing problems that have been reported, so that each is reported only once. */
   readonly told: readonly (
     | 'silent'
@@ -60,7 +60,7 @@ export type LiveUpsState = {
 /** A power failure, from its start until everything is restored. At most one is active, and finished ones are kept. */
 export type PowerOutage = {
   readonly id: string
-  readonly startedAt: At
+  readonly startedAt: Instant
   /**
    * In `on-battery`, the shutdown stages run. In `returning`, mains is stable and hosts and guests are being restarted.
    * An outage that is `over` is kept for the history.
@@ -69,10 +69,14 @@ export type PowerOutage = {
   /** Whether the steps are only reported, because the mode is dry-run. */
   readonly dryRun: boolean
   /** The time and the reason, if all remaining hosts have to shut down at once. */
-  readonly urgent?: { readonly at: At; readonly code: 'low-battery' | 'forced-shutdown'; readonly sentence: string }
-  readonly mainsBackAt?: At
-  readonly returningAt?: At
-  readonly endedAt?: At
+  readonly urgent?: {
+    readonly at: Instant
+    readonly code: 'low-battery' | 'forced-shutdown'
+    readonly sentence: string
+  }
+  readonly mainsBackAt?: Instant
+  readonly returningAt?: Instant
+  readonly endedAt?: Instant
   /** The number of times that mains failed again during the restart. */
   readonly relapses: number
   readonly units: Readonly<Record<string, UpsOutageUsage>>
@@ -82,7 +86,7 @@ export type PowerOutage = {
   /** The progress of each guest, keyed like `main/qemu/100`. */
   readonly guests: Readonly<Record<string, GuestProgress>>
   /** The messages about this power failure, oldest first and at most 200. */
-  readonly timeline: readonly { readonly at: At; readonly sentence: string }[]
+  readonly timeline: readonly { readonly at: Instant; readonly sentence: string }[]
   readonly notBackReported?: boolean
 }
 
@@ -92,13 +96,13 @@ export type UpsOutageUsage = {
   readonly onBatteryMs: number
   /** The time on battery before mains last failed again. */
   readonly earlierMs?: number
-  readonly since?: At
+  readonly since?: Instant
   /**
    * The time spent on battery before `since`, or the total time if `since` is undefined. The count restarts when mains
    * power fails again.
    */
   readonly wattMs: number
-  readonly meteredAt?: At
+  readonly meteredAt?: Instant
   readonly lowestChargePercent?: number
   readonly lowestRuntimeMs?: number
   /** Set if the UPS was unreachable at some point or reported its output off, so that its hosts may have lost power. */
@@ -117,15 +121,15 @@ export type StageProgress = {
    * postponement applies.
    */
   readonly postponedToMs?: number
-  readonly begunAt?: At
+  readonly begunAt?: Instant
   /** The time at which the UPS last reported being on battery, if the stage began while it was not responding. */
-  readonly lastOnBatteryAt?: At
+  readonly lastOnBatteryAt?: Instant
   readonly why?: string
   /**
    * The time at which the first node's shutdown was committed. From then on, the stage completes even if mains returns.
    */
-  readonly committedAt?: At
-  readonly finishedAt?: At
+  readonly committedAt?: Instant
+  readonly finishedAt?: Instant
   /**
    * The reason why the stage is delayed until the last stage, which happens if it would cost quorum while HA is armed.
    */
@@ -160,23 +164,23 @@ export type HostProgress = {
    */
   readonly takesPercent?: number
   readonly step: OutageHostStep
-  readonly since: At
+  readonly since: Instant
   /** Whether the host is ready for its shutdown command. */
   readonly ready?: boolean
   /** The attempts to shut the host down or start it. */
-  readonly attempt: Attempt
-  readonly shutdownAt?: At
-  readonly offAt?: At
+  readonly attempt: ActionAttempt
+  readonly shutdownAt?: Instant
+  readonly offAt?: Instant
   /** The time of the last probe outside the regular rounds. */
-  readonly lookedAt?: At
-  readonly startBegunAt?: At
+  readonly lookedAt?: Instant
+  readonly startBegunAt?: Instant
   /** The index of the start method that is being tried, and when it began. */
   readonly startMethodIndex?: number
-  readonly startMethodSince?: At
+  readonly startMethodSince?: Instant
   /** The latest time at which a Wake-on-LAN packet or the outlet may have switched the host on. */
-  readonly switchedOnAt?: At
+  readonly switchedOnAt?: Instant
   readonly rounds?: number
-  readonly onAt?: At
+  readonly onAt?: Instant
   readonly lateReported?: boolean
 }
 
@@ -189,19 +193,19 @@ export type ClusterProgress = {
   readonly ha: 'armed' | 'quieting' | 'quiet' | 'free' | 'refused' | 'arming' | 'rearmed'
   readonly haMethod?: 'disarm' | 'ignore'
   readonly haServices: readonly HaRequestedState[]
-  readonly haSince?: At
+  readonly haSince?: Instant
   /** The time since which HA has ignored its services. The LRMs may still hold their watchdogs. */
-  readonly haFollowedAt?: At
-  readonly haAttempt: Attempt
+  readonly haFollowedAt?: Instant
+  readonly haAttempt: ActionAttempt
   readonly ceph: 'clear' | 'setting' | 'set' | 'clearing'
   /**
    * The Ceph flags that the plan may have set. It is undefined in records from earlier versions, which always set six
    * flags.
    */
   readonly cephFlags?: readonly CephFlag[]
-  readonly cephAttempt: Attempt
+  readonly cephAttempt: ActionAttempt
   readonly replicated: readonly string[]
-  readonly replicationAttempt: Attempt
+  readonly replicationAttempt: ActionAttempt
   readonly lateReported?: boolean
 }
 
@@ -219,15 +223,15 @@ export type GuestProgress = {
   readonly ha: boolean
   readonly onboot: boolean
   readonly step: 'to-stop' | 'stopping' | 'stopped' | 'left' | 'to-start' | 'starting' | 'running' | 'given-up'
-  readonly attempt: Attempt
+  readonly attempt: ActionAttempt
   /**
    * Set if the guest cannot be shut down or started for now. This is reported and retried, while the other guests
    * continue.
    */
   readonly heldUp?: 'stop' | 'start'
-  readonly stopAskedAt?: At
-  readonly stoppedAt?: At
-  readonly startedAt?: At
+  readonly stopAskedAt?: Instant
+  readonly stoppedAt?: Instant
+  readonly startedAt?: Instant
 }
 
 /** Up to five measured durations, newest last. The key is like `guest:main/qemu/100`, `node:pve2` or `boot:pve2`. */

@@ -1,96 +1,103 @@
-import { LRM_IDLE_MS } from '../../node-watchdog/holding.ts'
-import type { ActionOf } from '../../state/features/cluster-actions.ts'
+import { LRM_IDLE_MS } from '../../node-watchdog/lrm.ts'
+import type { ClusterActionByKind } from '../../state/features/cluster-actions.ts'
 import type { HostFacts, PendingUpgrade } from '../../state/features/update-host.ts'
 import type { UpdateClusterState, UpdateGuest } from '../../state/features/update-observation.ts'
-import type { GuestMove, HostUpdate, UpdateWork } from '../../state/features/updates.ts'
+import type { GuestMove, HostUpdate, UpdateActionPayload } from '../../state/features/updates.ts'
+import { findTwoNodePeer, guestsOnNode, runningGuestsOnNode } from '../cluster-state.ts'
 import type { InspectedHostContext } from '../host-context.ts'
-import { guestsOn, otherNodeOfTwoNodeCluster, runningGuestsOnNode } from '../site.ts'
 import { DEFAULT_GUEST_SHUTDOWN_MS } from '../steps/drain.ts'
 
-const COMMAND_MS = 15_000
+const COMMAND_DURATION_MS = 15_000
 const GUEST_START_STOP_MS = 30_000
-const UPGRADE_MS = 60_000
+const UPGRADE_BASE_MS = 60_000
 const UPGRADE_PER_PACKAGE_MS = 3_000
-export const REBOOT_MS = 3 * 60_000
+export const ESTIMATED_REBOOT_MS = 3 * 60_000
 /** The assumed migration speed, which is that of Gigabit Ethernet. The time to copy local disks is not included. */
 const MIGRATION_BYTES_PER_MS = 110_000
 /** Matches the reboot reason for a new kernel. */
 const NEW_KERNEL_PATTERN = /^kernel (\S+)/
 
 export function estimateMigrationMs(guest: UpdateGuest | undefined): number {
-  return COMMAND_MS + Math.round((guest?.memoryBytes ?? 0) / MIGRATION_BYTES_PER_MS)
+  return COMMAND_DURATION_MS + Math.round((guest?.memoryBytes ?? 0) / MIGRATION_BYTES_PER_MS)
 }
 
 /** Simulates one host and its cluster, assuming that nothing blocks the update and every action succeeds. */
-export class HostModel {
+export class HostSimulator {
   facts: HostFacts
-  #site: UpdateClusterState
+  #clusterState: UpdateClusterState
   readonly #guests: Map<string, UpdateGuest>
   /** Whether the guests have changed since the cached cluster state was built. */
-  #isChanged = true
+  #guestsChanged = true
   readonly #node: string
-  readonly #pending: PendingUpgrade
+  readonly #pendingUpgrade: PendingUpgrade
 
-  constructor({ site, facts, node }: InspectedHostContext, pending: PendingUpgrade) {
+  constructor({ site, facts, node }: InspectedHostContext, pendingUpgrade: PendingUpgrade) {
     this.#node = node.node
-    this.#pending = pending
+    this.#pendingUpgrade = pendingUpgrade
     this.facts = { ...facts, packagesBusy: false, servicesDown: [] }
     this.#guests = new Map(
       site.guests.map((guest) => [guest.guest, guest.locked ? { ...guest, locked: false, lock: undefined } : guest]),
     )
-    this.#site = {
+    this.#clusterState = {
       ...site,
       ha: { ...site.ha, busy: undefined, disarmed: false, holding: site.ha.inUse ? site.ha.holding : [] },
-      nodes: site.nodes.map((each) => ({ ...each, online: true, inMaintenance: false, startsGuests: false })),
+      nodes: site.nodes.map((clusterNode) => ({
+        ...clusterNode,
+        online: true,
+        inMaintenance: false,
+        isStartingGuests: false,
+      })),
     }
   }
 
   get site(): UpdateClusterState {
-    if (this.#isChanged) this.#site = { ...this.#site, guests: [...this.#guests.values()] }
-    this.#isChanged = false
-    return this.#site
+    if (this.#guestsChanged) this.#clusterState = { ...this.#clusterState, guests: [...this.#guests.values()] }
+    this.#guestsChanged = false
+    return this.#clusterState
   }
 
   /** Removes the guests that an operator would have to deal with first. */
-  remove(isInTheWay: (guest: UpdateGuest) => boolean): void {
-    for (const { guest } of runningGuestsOnNode(this.site, this.#node).filter(isInTheWay)) this.#guests.delete(guest)
-    this.#isChanged = true
+  remove(isBlocking: (guest: UpdateGuest) => boolean): void {
+    for (const { guest } of runningGuestsOnNode(this.site, this.#node).filter(isBlocking)) this.#guests.delete(guest)
+    this.#guestsChanged = true
   }
 
   /** Returns the remaining guest actions of the current step, in the order in which the update would run them. */
-  remainingGuestActions({ step, guests: moves }: HostUpdate): readonly UpdateWork[] {
+  remainingGuestActions({ step, guests: moves }: HostUpdate): readonly UpdateActionPayload[] {
     const isLeaving = step === 'entering-maintenance' || step === 'draining'
-    return (isLeaving ? moves : moves.toReversed()).flatMap((move): UpdateWork[] => {
+    return (isLeaving ? moves : moves.toReversed()).flatMap((move): UpdateActionPayload[] => {
       const { guest, target } = move
-      const found = this.#guest(guest)
+      const found = this.#findGuest(guest)
       if (found === undefined || move.step !== (isLeaving ? 'leaving' : 'away')) return []
-      const about = { node: found.node, guest, timeoutMs: found.downMs ?? DEFAULT_GUEST_SHUTDOWN_MS }
+      const guestFields = { node: found.node, guest, timeoutMs: found.downMs ?? DEFAULT_GUEST_SHUTDOWN_MS }
       if (isLeaving) {
         if (move.handling === 'ha' || (step === 'entering-maintenance' && !found.ha)) return []
-        return [target === undefined ? { do: 'stop-guest', ...about } : { do: 'migrate-guest', ...about, target }]
+        return [
+          target === undefined ? { do: 'stop-guest', ...guestFields } : { do: 'migrate-guest', ...guestFields, target },
+        ]
       }
       if (step === 'starting-guests' && (found.ha || found.node !== this.#node)) return []
-      if (found.node !== this.#node) return [{ do: 'migrate-guest', ...about, target: this.#node }]
+      if (found.node !== this.#node) return [{ do: 'migrate-guest', ...guestFields, target: this.#node }]
       return found.running ? [] : [{ do: 'start-guest', node: found.node, guest }]
     })
   }
 
   /** Simulates an action, and returns its duration in milliseconds. */
-  carryOut(work: UpdateWork, moves: readonly GuestMove[]): number {
-    switch (work.do) {
+  executeAction(action: UpdateActionPayload, moves: readonly GuestMove[]): number {
+    switch (action.do) {
       case 'maintenance':
-        return this.#setMaintenance(work.enable, moves)
+        return this.#setMaintenance(action.enable, moves)
       case 'quiet-ha':
       case 'arm-ha':
-        return this.#setHa(work)
+        return this.#setHa(action)
       case 'migrate-guest':
-        return this.#migrate(work.guest, work.target)
+        return this.#migrate(action.guest, action.target)
       case 'stop-guest':
       case 'start-guest':
-        this.#setGuest(work.guest, { running: work.do === 'start-guest' })
+        this.#setGuest(action.guest, { running: action.do === 'start-guest' })
         return GUEST_START_STOP_MS
       case 'upgrade': {
-        const { packages, rebootReasons } = this.#pending
+        const { packages, rebootReasons } = this.#pendingUpgrade
         const { boot } = this.facts
         const nextKernel =
           rebootReasons.flatMap((reason) => NEW_KERNEL_PATTERN.exec(reason)?.[1] ?? [])[0] ?? boot.nextKernel
@@ -104,7 +111,7 @@ export class HostModel {
           rebootReasons: reasons,
           upgrade: { state: 'done' },
         }
-        return UPGRADE_MS + packages.length * UPGRADE_PER_PACKAGE_MS
+        return UPGRADE_BASE_MS + packages.length * UPGRADE_PER_PACKAGE_MS
       }
       case 'reboot': {
         const { boot } = this.facts
@@ -114,48 +121,50 @@ export class HostModel {
           boot: { ...boot, runningKernel: boot.nextKernel },
           rebootReasons: [],
         }
-        const isHaReleased = otherNodeOfTwoNodeCluster(this.site, this.#node) !== undefined
-        for (const { guest, onboot, ha, isStoppedInHa } of guestsOn(this.site, this.#node)) {
+        const isHaReleased = findTwoNodePeer(this.site, this.#node) !== undefined
+        for (const { guest, onboot, ha, isStoppedInHa } of guestsOnNode(this.site, this.#node)) {
           // While HA is disarmed, the boot also starts HA guests. Those that the update has shut down still have to be
           // started through HA.
           if (onboot && (!ha || (isStoppedInHa && isHaReleased))) this.#setGuest(guest, { running: true })
         }
-        return REBOOT_MS
+        return ESTIMATED_REBOOT_MS
       }
       default:
-        return COMMAND_MS
+        return COMMAND_DURATION_MS
     }
   }
 
-  #setHa(work: ActionOf<'quiet-ha' | 'arm-ha'>): number {
-    const isRelease = work.do === 'quiet-ha'
-    const change = work.method === 'disarm' ? { disarmed: isRelease } : { services: isRelease ? [] : work.services }
-    this.#site = { ...this.site, ha: { ...this.site.ha, ...change, holding: [] } }
-    return isRelease && work.method === 'ignore' ? LRM_IDLE_MS : 2 * COMMAND_MS
+  #setHa(action: ClusterActionByKind<'quiet-ha' | 'arm-ha'>): number {
+    const isRelease = action.do === 'quiet-ha'
+    const change = action.method === 'disarm' ? { disarmed: isRelease } : { services: isRelease ? [] : action.services }
+    this.#clusterState = { ...this.site, ha: { ...this.site.ha, ...change, holding: [] } }
+    return isRelease && action.method === 'ignore' ? LRM_IDLE_MS : 2 * COMMAND_DURATION_MS
   }
 
   #setMaintenance(inMaintenance: boolean, moves: readonly GuestMove[]): number {
-    const nodes = this.site.nodes.map((each) => (each.node === this.#node ? { ...each, inMaintenance } : each))
-    this.#site = { ...this.site, nodes }
-    let tookMs = COMMAND_MS
+    const nodes = this.site.nodes.map((clusterNode) =>
+      clusterNode.node === this.#node ? { ...clusterNode, inMaintenance } : clusterNode,
+    )
+    this.#clusterState = { ...this.site, nodes }
+    let durationMs = COMMAND_DURATION_MS
     for (const { guest, handling, target = this.#node } of moves) {
-      if (handling === 'ha') tookMs += this.#migrate(guest, inMaintenance ? target : this.#node)
+      if (handling === 'ha') durationMs += this.#migrate(guest, inMaintenance ? target : this.#node)
     }
-    return tookMs
+    return durationMs
   }
 
   #migrate(guest: string, node: string): number {
     this.#setGuest(guest, { node, running: true })
-    return estimateMigrationMs(this.#guest(guest))
+    return estimateMigrationMs(this.#findGuest(guest))
   }
 
-  #guest(id: string): UpdateGuest | undefined {
+  #findGuest(id: string): UpdateGuest | undefined {
     return this.#guests.get(id)
   }
 
-  #setGuest(id: string, part: Partial<UpdateGuest>): void {
-    const guest = this.#guest(id)
-    if (guest !== undefined) this.#guests.set(id, { ...guest, ...part })
-    this.#isChanged = true
+  #setGuest(id: string, patch: Partial<UpdateGuest>): void {
+    const guest = this.#findGuest(id)
+    if (guest !== undefined) this.#guests.set(id, { ...guest, ...patch })
+    this.#guestsChanged = true
   }
 }

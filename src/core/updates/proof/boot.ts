@@ -1,22 +1,22 @@
-import { putOperation } from '../../operations/command.ts'
-import { wakeOnLanOf } from '../../operations/wake-on-lan.ts'
-import { asClause, durationText, list } from '../../phrase.ts'
-import { hostOf, operationOnTarget } from '../../power/arbiter.ts'
-import { markMappingSuspect, offOnPurpose } from '../../power/outlets.ts'
+import { asClause, formatDurationText, formatList } from '../../format.ts'
+import { updateOperation } from '../../operations/command.ts'
+import { resolveWakeOnLan } from '../../operations/wake-on-lan.ts'
+import { findHostPolicy, findTargetOperation } from '../../power/arbiter.ts'
+import { isKeptOffOnRequest, markMappingSuspect } from '../../power/outlets.ts'
 import { requestsForTarget } from '../../power/requests.ts'
 import { hostWatts } from '../../queries/host-watts.ts'
-import { measuredSince, recordProof } from '../../recovery/verification.ts'
-import { isProofCut, type PowerOperation } from '../../state/features/power.ts'
-import type { ProofCut } from '../../state/features/proofs.ts'
+import { measureElapsedMs, recordProof } from '../../recovery/verification.ts'
+import { isRecoveryTestCut, type PowerOperation } from '../../state/features/power.ts'
+import type { RecoveryTestCut } from '../../state/features/proofs.ts'
 import type { HostFacts } from '../../state/features/update-host.ts'
 import type { UpdateObservation } from '../../state/features/update-observation.ts'
 import type { HostPolicy } from '../../state/policy.ts'
-import { type At, reached } from '../../time.ts'
+import { type Instant, isReached } from '../../time.ts'
 import { clusterBlockers, stopIf } from '../checks.ts'
-import { hostContextOf } from '../host-context.ts'
-import { MAX_ATTEMPTS, type UpdateRunEditor } from '../run-edit.ts'
+import { buildHostContext } from '../host-context.ts'
+import { MAX_ATTEMPTS, type UpdateRunEditor } from '../run-editor.ts'
 import { isDrained } from '../steps/drain.ts'
-import { hasRejoined, whatIsNotBack } from '../steps/reboot.ts'
+import { findRejoinBlocker, hasRejoined } from '../steps/reboot.ts'
 
 /** The most power that a server's management controller is expected to draw while the server is off. */
 const MAX_STANDBY_WATTS = 20
@@ -24,97 +24,99 @@ const FIRMWARE_ADVICE =
   'Its firmware is probably set to stay off when power returns: set "Restore on AC Power Loss" (or "AC Recovery") to "Power On".'
 
 /** Handles a recovery test from the time that the power cut is requested until the host has rejoined the cluster. */
-export function awaitProofBoot(edit: UpdateRunEditor, observation: UpdateObservation): void {
-  const { draft } = edit
-  const { host, reboot } = edit.host
-  const cut = edit.proof.cut as ProofCut
-  if (edit.isProving) measureBoot(edit, observation, cut)
-  const operation = operationOnTarget(draft.state, host)
-  if (operation !== undefined) withdrawUnsafeCut(edit, observation, operation)
-  if (operation !== undefined || requestsForTarget(draft.state, host).some(isProofCut))
-    return edit.rest('power-cycle', `${host} is being power-cycled.`)
-  if (cut.hasBegun !== true) return handleCutNotBegun(edit, cut)
-  if (edit.isProving && cut.onAt === undefined) {
+export function awaitRecoveryTestBoot(editor: UpdateRunEditor, observation: UpdateObservation): void {
+  const { draft } = editor
+  const { host, reboot } = editor.host
+  const cut = editor.proof.cut as RecoveryTestCut
+  if (editor.isTestInProgress) measureBoot(editor, observation, cut)
+  const operation = findTargetOperation(draft.state, host)
+  if (operation !== undefined) abortUnsafeCut(editor, observation, operation)
+  if (operation !== undefined || requestsForTarget(draft.state, host).some(isRecoveryTestCut))
+    return editor.rest('power-cycle', `${host} is being power-cycled.`)
+  if (cut.hasBegun !== true) return handleUnstartedCut(editor, cut)
+  if (editor.isTestInProgress && cut.onAt === undefined) {
     const { code = 'interrupted', sentence = 'The power cycle was interrupted.' } = cut.failure ?? {}
-    return edit.endProof(false, code, sentence)
+    return editor.finishTest(false, code, sentence)
   }
   const inspected = observation.hosts[host]?.inspected
-  if (inspected?.ok !== true) return awaitStart(edit, hostOf(draft.state, host) as HostPolicy, inspected?.sentence)
+  if (inspected?.ok !== true)
+    return awaitHostStart(editor, findHostPolicy(draft.state, host) as HostPolicy, inspected?.sentence)
   const hasBooted = inspected.facts.bootId !== reboot?.bootId
-  if (edit.isProving && !hasBooted) {
-    const sentence = `${host} kept running while outlet ${list(edit.proof.outlets)} was off.`
+  if (editor.isTestInProgress && !hasBooted) {
+    const sentence = `${host} kept running while outlet ${formatList(editor.proof.outlets)} was off.`
     markMappingSuspect(draft, host, sentence)
-    return edit.endProof(false, 'mapping-suspect', sentence)
+    return editor.finishTest(false, 'mapping-suspect', sentence)
   }
-  if (!hasRejoined(edit, observation)) return
-  if (edit.isProving) concludeProof(edit, observation, inspected.facts)
-  if (areOthersBack(edit, observation)) edit.goToStep('starting-guests', hasBooted ? {} : { keptStopped: undefined })
+  if (!hasRejoined(editor, observation)) return
+  if (editor.isTestInProgress) concludeRecoveryTest(editor, observation, inspected.facts)
+  if (areOtherNodesReady(editor, observation))
+    editor.goToStep('starting-guests', hasBooted ? {} : { keptStopped: undefined })
 }
 
 /**
  * Aborts a pending power cut if it is no longer safe. A slow device can delay the OFF command, so the host and its
  * cluster are checked again on every observation until the command is sent.
  */
-function withdrawUnsafeCut(edit: UpdateRunEditor, observation: UpdateObservation, operation: PowerOperation): void {
-  const { draft, host } = edit
+function abortUnsafeCut(editor: UpdateRunEditor, observation: UpdateObservation, operation: PowerOperation): void {
+  const { draft, host } = editor
   const isSent = operation.outlets.some(({ offCommittedAt }) => offCommittedAt !== undefined)
-  const seen = hostContextOf(draft.state, observation, host)
-  if (!isProofCut(operation) || operation.aborted !== undefined || isSent || !seen.ok) return
+  const result = buildHostContext(draft.state, observation, host)
+  if (!isRecoveryTestCut(operation) || operation.aborted !== undefined || isSent || !result.ok) return
   const [hold] = [
-    ...stopIf(!isDrained(edit, seen.context), 'not-empty', `${host.host} is no longer drained.`),
-    ...clusterBlockers(draft.state, seen.context, draft.now).filter(({ code }) => code !== 'cycle-in-flight'),
+    ...stopIf(!isDrained(editor, result.context), 'not-empty', `${host.host} is no longer drained.`),
+    ...clusterBlockers(draft.state, result.context, draft.now).filter(({ code }) => code !== 'cycle-in-flight'),
   ]
   if (hold === undefined) return
-  putOperation(draft, operation.id, { aborted: { code: hold.code, sentence: hold.sentence } })
-  draft.wakeIn(0)
+  updateOperation(draft, operation.id, { aborted: { code: hold.code, sentence: hold.sentence } })
+  draft.scheduleWakeIn(0)
 }
 
 /**
  * Records how long the host took to boot and to become ready. Both may happen before the outlet is verified to be on.
  */
-function measureBoot(edit: UpdateRunEditor, observation: UpdateObservation, cut: ProofCut): void {
-  const { draft } = edit
-  const { host, reboot } = edit.host
-  const { times } = edit.proof
-  const operation = operationOnTarget(draft.state, host)
-  const sinceOnMs = measuredSince(draft, cut.onAt ?? operation?.outlets[0]?.onSentAt)
+function measureBoot(editor: UpdateRunEditor, observation: UpdateObservation, cut: RecoveryTestCut): void {
+  const { draft } = editor
+  const { host, reboot } = editor.host
+  const { times } = editor.proof
+  const operation = findTargetOperation(draft.state, host)
+  const sinceOnMs = measureElapsedMs(draft, cut.onAt ?? operation?.outlets[0]?.onSentAt)
   const inspected = observation.hosts[host]?.inspected
   if (sinceOnMs === undefined || inspected?.ok !== true || inspected.facts.bootId === reboot?.bootId) return
   if (times.bootMs === undefined) {
-    const downMs = measuredSince(draft, cut.offAt ?? operation?.allOffAt)
+    const downMs = measureElapsedMs(draft, cut.offAt ?? operation?.allOffAt)
     // If the time of the OFF is unknown, the watchdog was not running. The device's timer may have turned the outlet on
     // in the meantime, so the boot time cannot be measured.
     if (downMs === undefined) return
-    edit.setProof({ times: { ...times, bootMs: sinceOnMs, downMs } })
+    editor.setTestProgress({ times: { ...times, bootMs: sinceOnMs, downMs } })
   }
-  if (times.readyMs === undefined && whatIsNotBack(edit, observation) === undefined)
-    edit.setProof({ times: { ...edit.proof.times, readyMs: sinceOnMs } })
+  if (times.readyMs === undefined && findRejoinBlocker(editor, observation) === undefined)
+    editor.setTestProgress({ times: { ...editor.proof.times, readyMs: sinceOnMs } })
 }
 
 /**
  * Handles a power cut that ended before any OFF was sent. The host is checked again and the cut is requested again, up
  * to `MAX_ATTEMPTS` times.
  */
-function handleCutNotBegun(edit: UpdateRunEditor, { attempt, failure }: ProofCut): void {
-  if (edit.isProving && attempt >= MAX_ATTEMPTS) {
+function handleUnstartedCut(editor: UpdateRunEditor, { attempt, failure }: RecoveryTestCut): void {
+  if (editor.isTestInProgress && attempt >= MAX_ATTEMPTS) {
     const { code = 'interrupted', sentence = 'The watchdog was restarted.' } = failure ?? {}
-    edit.endProof(false, code, `The power could not be cut: ${sentence}`)
+    editor.finishTest(false, code, `The power could not be cut: ${sentence}`)
   }
-  edit.goToStep(edit.isProving ? 'rebooting' : 'starting-guests', { keptStopped: undefined })
+  editor.goToStep(editor.isTestInProgress ? 'rebooting' : 'starting-guests', { keptStopped: undefined })
 }
 
 /**
  * Reports whether all other nodes are online, and makes the run wait if they are not. If the test cut the wrong outlet,
  * another node is rebooting, and the guests that were moved to that node cannot return until it is back.
  */
-function areOthersBack(edit: UpdateRunEditor, { sites }: UpdateObservation): boolean {
-  const { hostsNow } = edit.draft.state
-  const away = (sites[edit.host.cluster]?.nodes ?? []).filter(
-    ({ online, startsGuests, host = '' }) =>
-      host !== edit.host.host && (!online || startsGuests || (hostsNow[host]?.failures ?? 0) > 0),
+function areOtherNodesReady(editor: UpdateRunEditor, { clusterStates }: UpdateObservation): boolean {
+  const { hostsNow } = editor.draft.state
+  const unreadyNodes = (clusterStates[editor.host.cluster]?.nodes ?? []).filter(
+    ({ online, isStartingGuests, host = '' }) =>
+      host !== editor.host.host && (!online || isStartingGuests || (hostsNow[host]?.failures ?? 0) > 0),
   )
-  if (away.length === 0 || edit.run.abortedBy !== undefined) return true
-  edit.wait('node-offline', `${list(away.map(({ node }) => node))} is not back in the cluster.`)
+  if (unreadyNodes.length === 0 || editor.run.abortedBy !== undefined) return true
+  editor.wait('node-offline', `${formatList(unreadyNodes.map(({ node }) => node))} is not back in the cluster.`)
   return false
 }
 
@@ -122,70 +124,75 @@ function areOthersBack(edit: UpdateRunEditor, { sites }: UpdateObservation): boo
  * Waits for the host to boot for as long as a real recovery would. It then tries Wake-on-LAN and waits once more,
  * before it stops the run and notifies the operator.
  */
-function awaitStart(edit: UpdateRunEditor, host: HostPolicy, sshError = ''): void {
-  const { state, now } = edit.draft
+function awaitHostStart(editor: UpdateRunEditor, host: HostPolicy, sshError = ''): void {
+  const { state, now } = editor.draft
   const { name, bootGraceMs } = host
-  const { cut, wokenAt } = edit.proof
-  if (offOnPurpose(state, host)) return edit.rest('switched-off', `${name} is being kept off on request.`)
-  const isOverdue = edit.isDeadlineExceeded(edit.host.since, bootGraceMs)
-  const lifeAt = state.hostsNow[name]?.lastLifeAt
-  const hasReplied = lifeAt !== undefined && reached(cut?.onAt ?? edit.host.since, lifeAt)
-  const mayWake = !hasReplied && edit.run.paused === undefined
+  const { cut, wokenAt } = editor.proof
+  if (isKeptOffOnRequest(state, host)) return editor.rest('switched-off', `${name} is being kept off on request.`)
+  const isOverdue = editor.isDeadlineExceeded(editor.host.since, bootGraceMs)
+  const lastReplyAt = state.hostsNow[name]?.lastLifeAt
+  const hasReplied = lastReplyAt !== undefined && isReached(cut?.onAt ?? editor.host.since, lastReplyAt)
+  const mayWake = !hasReplied && editor.run.paused === undefined
   if (isOverdue && mayWake && wokenAt === undefined) {
-    edit.setProof({ wokenAt: now })
-    return edit.goToStep('booting')
+    editor.setTestProgress({ wokenAt: now })
+    return editor.goToStep('booting')
   }
-  const wake = { do: 'wake', node: cut?.node ?? name, host: name, mac: wakeOnLanOf(state.policy, host)?.mac } as const
-  if (isOverdue) return edit.stop('no-boot', describeMissingHost(edit, host, hasReplied ? sshError : undefined))
-  if (wokenAt === undefined) return edit.rest('booting', `${name} is booting.`)
-  if (!mayWake || edit.trySendAction(wake) !== undefined)
-    edit.rest('booting', `${name} did not boot in ${durationText(bootGraceMs)}, so Wake-on-LAN was tried.`)
+  const wakeAction = {
+    do: 'wake',
+    node: cut?.node ?? name,
+    host: name,
+    mac: resolveWakeOnLan(state.policy, host)?.mac,
+  } as const
+  if (isOverdue) return editor.stop('no-boot', describeMissingHost(editor, host, hasReplied ? sshError : undefined))
+  if (wokenAt === undefined) return editor.rest('booting', `${name} is booting.`)
+  if (!mayWake || editor.trySendAction(wakeAction) !== undefined)
+    editor.rest('booting', `${name} did not boot in ${formatDurationText(bootGraceMs)}, so Wake-on-LAN was tried.`)
 }
 
 /** Describes the likely reason why a host has not come back. `sshError` is set if the host has replied to a probe. */
-function describeMissingHost(edit: UpdateRunEditor, host: HostPolicy, sshError: string | undefined): string {
-  const { state } = edit.draft
+function describeMissingHost(editor: UpdateRunEditor, host: HostPolicy, sshError: string | undefined): string {
+  const { state } = editor.draft
   const { name } = host
-  const safe = 'The migrated guests are still running on the other nodes.'
+  const guestsNote = 'The migrated guests are still running on the other nodes.'
   if (sshError !== undefined)
-    return `${name} has started, but does not respond to SSH: ${asClause(sshError)}. Check its console. ${safe}`
+    return `${name} has started, but does not respond to SSH: ${asClause(sshError)}. Check its console. ${guestsNote}`
   const watts = hostWatts(state, host)
   if (watts !== undefined && watts > Math.max(state.policy.standbyWatts, MAX_STANDBY_WATTS))
-    return `${name} is drawing ${Math.round(watts)} W, so it is powered on, but it has not finished booting. Check its console. ${safe}`
-  const error = edit.run.lastAction?.lastError
-  const wake = error === undefined ? 'Wake-on-LAN did not start it' : `Wake-on-LAN failed (${asClause(error)})`
-  const tried = edit.proof.wokenAt === undefined ? '' : `, and ${wake}`
-  return `${name} did not boot when its power returned${tried}. ${FIRMWARE_ADVICE} Press its power button. ${safe}`
+    return `${name} is drawing ${Math.round(watts)} W, so it is powered on, but it has not finished booting. Check its console. ${guestsNote}`
+  const error = editor.run.lastAction?.lastError
+  const wakeResult = error === undefined ? 'Wake-on-LAN did not start it' : `Wake-on-LAN failed (${asClause(error)})`
+  const wakeSuffix = editor.proof.wokenAt === undefined ? '' : `, and ${wakeResult}`
+  return `${name} did not boot when its power returned${wakeSuffix}. ${FIRMWARE_ADVICE} Press its power button. ${guestsNote}`
 }
 
-function concludeProof(edit: UpdateRunEditor, observation: UpdateObservation, { boot }: HostFacts): void {
-  const { draft } = edit
-  const { host, reboot } = edit.host
+function concludeRecoveryTest(editor: UpdateRunEditor, observation: UpdateObservation, { boot }: HostFacts): void {
+  const { draft } = editor
+  const { host, reboot } = editor.host
   if (boot.runningKernel !== reboot?.kernel) {
     const sentence = `${host} has booted kernel ${boot.runningKernel} instead of ${reboot?.kernel}. Check its boot loader.`
-    edit.recordDeferredProblem('wrong-kernel', sentence)
+    editor.recordDeferredProblem('wrong-kernel', sentence)
   }
-  const { trouble } = edit.host
-  if (trouble !== undefined) return edit.endProof(false, trouble.code, trouble.sentence)
-  const { outlets, wokenAt, times } = edit.proof
+  const { trouble } = editor.host
+  if (trouble !== undefined) return editor.finishTest(false, trouble.code, trouble.sentence)
+  const { outlets, wokenAt, times } = editor.proof
   if (wokenAt !== undefined) {
     const sentence = `${host} did not boot within its bootGrace, and came back only after Wake-on-LAN was tried. ${FIRMWARE_ADVICE} If it is just slow, raise its bootGrace.`
-    return edit.endProof(false, 'no-boot', sentence)
+    return editor.finishTest(false, 'no-boot', sentence)
   }
-  if (times.bootMs === undefined && !hasBootedInTime(edit, observation)) {
+  if (times.bootMs === undefined && !hasBootedInTime(editor, observation)) {
     const sentence = `The watchdog was not running when ${host} booted, and its uptime does not show that it booted by itself. Test it again.`
-    return edit.endProof(false, 'interrupted', sentence)
+    return editor.finishTest(false, 'interrupted', sentence)
   }
-  if (hasMappingChanged(edit))
-    return edit.endProof(false, 'mapping-changed', `The outlet mapping for ${host} changed while it was booting.`)
+  if (hasMappingChanged(editor))
+    return editor.finishTest(false, 'mapping-changed', `The outlet mapping for ${host} changed while it was booting.`)
   recordProof(draft, host, { at: draft.now, by: 'test', outlets, ...times })
   const { bootMs, readyMs } = times
-  const took =
+  const timingNote =
     bootMs === undefined || readyMs === undefined
       ? ''
-      : ` It booted in ${durationText(bootMs)}, and had quorum and active storage after ${durationText(readyMs)}.`
-  const sentence = `${host} passed the recovery test. It went down and came back when outlet ${list(outlets)} was power-cycled, and no other host went down.${took}`
-  edit.endProof(true, 'proved', sentence)
+      : ` It booted in ${formatDurationText(bootMs)}, and had quorum and active storage after ${formatDurationText(readyMs)}.`
+  const sentence = `${host} passed the recovery test. It went down and came back when outlet ${formatList(outlets)} was power-cycled, and no other host went down.${timingNote}`
+  editor.finishTest(true, 'proved', sentence)
 }
 
 /**
@@ -193,12 +200,13 @@ function concludeProof(edit: UpdateRunEditor, observation: UpdateObservation, { 
  * watchdog was down, the device's timer may have restored power soon after the OFF, and someone may have started the
  * host by hand much later.
  */
-function hasBootedInTime(edit: UpdateRunEditor, { sites }: UpdateObservation): boolean {
-  const { host, cluster } = edit.host
-  const { bootGraceMs } = hostOf(edit.draft.state, host) as HostPolicy
-  const uptimeMs = 1_000 * (sites[cluster]?.nodes.find((node) => node.host === host)?.uptimeS ?? 0)
-  const isNear = (at: At | undefined) => at !== undefined && Math.abs(edit.sinceMs(at) - uptimeMs) <= bootGraceMs
-  return isNear(edit.proof.cut?.offAt) || isNear(edit.proof.cut?.onAt)
+function hasBootedInTime(editor: UpdateRunEditor, { clusterStates }: UpdateObservation): boolean {
+  const { host, cluster } = editor.host
+  const { bootGraceMs } = findHostPolicy(editor.draft.state, host) as HostPolicy
+  const uptimeMs = 1_000 * (clusterStates[cluster]?.nodes.find((node) => node.host === host)?.uptimeS ?? 0)
+  const matchesBootTime = (at: Instant | undefined) =>
+    at !== undefined && Math.abs(editor.sinceMs(at) - uptimeMs) <= bootGraceMs
+  return matchesBootTime(editor.proof.cut?.offAt) || matchesBootTime(editor.proof.cut?.onAt)
 }
 
 /**
@@ -207,6 +215,6 @@ function hasBootedInTime(edit: UpdateRunEditor, { sites }: UpdateObservation): b
  */
 function hasMappingChanged({ draft: { state }, host: { host }, proof }: UpdateRunEditor): boolean {
   const suspectedAt = state.hosts[host]?.mappingSuspect?.at
-  const isNewDoubt = suspectedAt !== undefined && reached((proof.cut as ProofCut).askedAt, suspectedAt)
-  return isNewDoubt || hostOf(state, host)?.mappingHash !== proof.mappingHash
+  const isNewlySuspect = suspectedAt !== undefined && isReached((proof.cut as RecoveryTestCut).askedAt, suspectedAt)
+  return isNewlySuspect || findHostPolicy(state, host)?.mappingHash !== proof.mappingHash
 }

@@ -1,6 +1,6 @@
 import { expect, test } from 'vitest'
 import { seededRandom } from '../../../../test/e2e/site/seeded-random.ts'
-import { judgeLoad } from './load.ts'
+import { evaluateLoadSamples } from './load.ts'
 
 const FOLLOWS = [20, 55, 21, 54, 20, 56, 22]
 const FLAT = [60, 61, 60, 60, 62, 61, 60]
@@ -8,7 +8,7 @@ const FLAT = [60, 61, 60, 60, 62, 61, 60]
 /** Judges the given watts of each outlet, which alternate between idle and load. */
 function verdict(watts: Record<string, readonly number[]>, tested = ['s/0'], fallbacks: string[] = []) {
   const samples = FLAT.map((_, at) => Object.fromEntries(Object.entries(watts).map(([key, all]) => [key, all[at]!])))
-  return judgeLoad('pve1', samples, tested, [...tested, ...fallbacks]).says
+  return evaluateLoadSamples('pve1', samples, tested, [...tested, ...fallbacks]).says
 }
 
 test.for([

@@ -1,26 +1,26 @@
-import { holdsOn } from '../../actions/holds.ts'
+import { listActiveHolds } from '../../actions/holds.ts'
 import type { Hold } from '../../codes.ts'
+import { formatDurationText, formatList } from '../../format.ts'
 import { VERIFICATION_OFF_TIME_MS } from '../../orders/switch-order.ts'
-import { durationText, list } from '../../phrase.ts'
-import { hostOf } from '../../power/arbiter.ts'
-import { arePrimaryOutletsProven, primaryOutletsOf } from '../../queries/proofs.ts'
+import { findHostPolicy } from '../../power/arbiter.ts'
+import { arePrimaryOutletsProven, getPrimaryOutletKeys } from '../../queries/proofs.ts'
 import type { ProofKind, ProofOptions, ProofProgress } from '../../state/features/proofs.ts'
 import type { ObservationRequest, UpdateObservation } from '../../state/features/update-observation.ts'
 import type { HostUpdate, Placement, UpdateRun, UpdatesPolicy } from '../../state/features/updates.ts'
 import type { HostPolicy } from '../../state/policy.ts'
 import type { State } from '../../state/types.ts'
-import { type At, later } from '../../time.ts'
+import { addMs, type Instant } from '../../time.ts'
 import { clusterBlockers, serviceBlockers, stopIf, updateStartBlockers } from '../checks.ts'
-import { type InspectedHostContext, inspectedHostContextOf } from '../host-context.ts'
+import { buildInspectedHostContext, type InspectedHostContext } from '../host-context.ts'
 import { placeGuests } from '../placement.ts'
 import { guestsStartedByReboot } from '../steps/reboot.ts'
-import { cutBlockers } from './checks.ts'
+import { powerCutBlockers } from './checks.ts'
 import { ACCEPT_RISK_ADVICE } from './cut.ts'
-import { estimateCutMs, estimateMovesMs } from './estimate.ts'
-import { hasMeters, LOAD_MS, LOAD_ROUNDS, LOAD_TEST_MS } from './load.ts'
+import { estimateGuestMovesMs, estimatePowerCutMs } from './estimate.ts'
+import { hasMeters, LOAD_PULSE_MS, LOAD_ROUNDS, LOAD_TEST_MS } from './load.ts'
 
 /** What a test would do if it started now. The test can start only if `objections` is empty. */
-export type ProofPlan = {
+export type OutletTestPlan = {
   readonly kind: ProofKind
   readonly host: string
   readonly objections: readonly Hold[]
@@ -30,68 +30,73 @@ export type ProofPlan = {
   readonly takesMs: number
 }
 
-export type ProofQuestion = {
+export type OutletTestInput = {
   readonly state: State
   readonly policy: UpdatesPolicy
   /** A new run that contains only the host under test. */
   readonly run: UpdateRun
   readonly options: ProofOptions
   readonly observation: UpdateObservation
-  readonly now: At
+  readonly now: Instant
 }
 
 /** These alerts are resolved by running a test, so they must not block one. */
 const ALERTS_RESOLVED_BY_TEST = ['OutletMappingSuspect', 'OutletNameMismatch']
 
-const drains = ({ drain, byLoad }: ProofOptions) => drain === true || byLoad !== true
+const needsDrain = ({ drain, byLoad }: ProofOptions) => drain === true || byLoad !== true
 
-export function observationForProof(run: UpdateRun, options: ProofOptions): ObservationRequest {
-  return run.hosts.map(({ host, cluster }) => ({ host, cluster, mobility: drains(options) }))
+export function buildTestObservationRequest(run: UpdateRun, options: ProofOptions): ObservationRequest {
+  return run.hosts.map(({ host, cluster }) => ({ host, cluster, migrationConstraints: needsDrain(options) }))
 }
 
 /** Plans a test. The result includes the run that carries out the test only if there are no objections. */
-export function planProof(question: ProofQuestion): { readonly plan: ProofPlan; readonly run?: UpdateRun } {
-  const { state, policy, run, options, observation, now } = question
+export function planOutletTest(input: OutletTestInput): { readonly plan: OutletTestPlan; readonly run?: UpdateRun } {
+  const { state, policy, run, options, observation, now } = input
   const update = run.hosts[0] as HostUpdate
-  const host = hostOf(state, update.host) as HostPolicy
+  const host = findHostPolicy(state, update.host) as HostPolicy
   const kind = options.byLoad ? 'load-test' : 'recovery-test'
-  const seen = inspectedHostContextOf(state, observation, update)
-  const about = { kind, host: host.name, warnings: [], guests: [], steps: [], takesMs: 0 } as const
-  if (!seen.ok) return { plan: { ...about, objections: [{ code: seen.code, sentence: seen.sentence }] } }
-  const { context } = seen
-  const cuts = kind === 'recovery-test'
-  const placed = drains(options) ? placeGuests(policy, context, cuts) : { placements: [], objections: [] }
-  const isProven = cuts && arePrimaryOutletsProven(state, host)
-  const loads = !isProven && hasMeters(state, host)
-  const objections = withoutRepeats([
-    holdsOn(state, 'proof-order', { host: host.name }, now),
-    isProven || loads ? [] : missingEvidence(host, options),
-    cuts ? cutBlockers(state, host, context, placed.placements, now) : [],
-    drains(options) ? drainBlockers(question, context) : [],
-    placed.objections,
+  const result = buildInspectedHostContext(state, observation, update)
+  const emptyPlan = { kind, host: host.name, warnings: [], guests: [], steps: [], takesMs: 0 } as const
+  if (!result.ok) return { plan: { ...emptyPlan, objections: [{ code: result.code, sentence: result.sentence }] } }
+  const { context } = result
+  const cutsPower = kind === 'recovery-test'
+  const placementResult = needsDrain(options)
+    ? placeGuests(policy, context, cutsPower)
+    : { placements: [], objections: [] }
+  const isProven = cutsPower && arePrimaryOutletsProven(state, host)
+  const runsLoadTest = !isProven && hasMeters(state, host)
+  const objections = dedupeBlockers([
+    listActiveHolds(state, 'proof-order', { host: host.name }, now),
+    isProven || runsLoadTest ? [] : missingEvidenceBlockers(host, options),
+    cutsPower ? powerCutBlockers(state, host, context, placementResult.placements, now) : [],
+    needsDrain(options) ? drainBlockers(input, context) : [],
+    placementResult.objections,
   ])
-  const movesMs = drains(options) ? 2 * estimateMovesMs(context.site, placed.placements) : 0
-  const takesMs = movesMs + (loads ? LOAD_TEST_MS : 0) + (cuts ? estimateCutMs(state, host.name) : 0)
+  const movesMs = needsDrain(options) ? 2 * estimateGuestMovesMs(context.site, placementResult.placements) : 0
+  const takesMs = movesMs + (runsLoadTest ? LOAD_TEST_MS : 0) + (cutsPower ? estimatePowerCutMs(state, host.name) : 0)
   const proof: ProofProgress = {
     kind,
-    outlets: primaryOutletsOf(host),
+    outlets: getPrimaryOutletKeys(host),
     mappingHash: host.mappingHash,
-    expectedEndAt: later(now, takesMs),
+    expectedEndAt: addMs(now, takesMs),
     acceptsRisk: options.acceptRisk,
-    evidence: isProven ? 'proven' : loads ? undefined : 'accepted',
-    load: loads ? { pulses: 0, samples: [] } : undefined,
+    evidence: isProven ? 'proven' : runsLoadTest ? undefined : 'accepted',
+    load: runsLoadTest ? { pulses: 0, samples: [] } : undefined,
     times: {},
   }
   const plan = {
-    ...about,
+    ...emptyPlan,
     objections,
-    warnings: cuts ? warningsOf(proof, context) : [],
-    guests: placed.placements,
+    warnings: cutsPower ? listTestWarnings(proof, context) : [],
+    guests: placementResult.placements,
     steps: describeSteps(proof, options, host, context),
     takesMs,
   }
   if (objections.length > 0) return { plan }
-  return { plan, run: { ...run, isProof: true, surveyed: true, hosts: [firstStepOf(question, context, proof)] } }
+  return {
+    plan,
+    run: { ...run, isProof: true, surveyed: true, hosts: [createInitialHostUpdate(input, context, proof)] },
+  }
 }
 
 /**
@@ -99,16 +104,20 @@ export function planProof(question: ProofQuestion): { readonly plan: ProofPlan; 
  * would check for packages, and `work` tells such a version that there is nothing to install. A load test without a
  * drain does not take the host out of service, so it starts at the `observing` step.
  */
-function firstStepOf({ run, options, now }: ProofQuestion, context: InspectedHostContext, proof: ProofProgress) {
+function createInitialHostUpdate(
+  { run, options, now }: OutletTestInput,
+  context: InspectedHostContext,
+  proof: ProofProgress,
+) {
   const rebootReasons = proof.kind === 'recovery-test' ? ['a power cut'] : []
   const work = { at: now, packages: 0, rebootReasons, restartsCluster: false }
   const update: HostUpdate = { ...(run.hosts[0] as HostUpdate), step: 'observing', proof, work }
-  if (!drains(options)) return update
+  if (!needsDrain(options)) return update
   const storages = context.node.storages.map(({ storage }) => storage)
   return { ...update, step: 'entering-maintenance', startedAt: now, storages } as const
 }
 
-function drainBlockers({ state, policy, now }: ProofQuestion, context: InspectedHostContext): Hold[] {
+function drainBlockers({ state, policy, now }: OutletTestInput, context: InspectedHostContext): Hold[] {
   const alerts = context.alerts.filter((name) => !ALERTS_RESOLVED_BY_TEST.includes(name))
   return [
     ...clusterBlockers(state, context, now),
@@ -117,8 +126,8 @@ function drainBlockers({ state, policy, now }: ProofQuestion, context: Inspected
   ]
 }
 
-function missingEvidence(host: HostPolicy, { byLoad, acceptRisk }: ProofOptions): Hold[] {
-  const outlets = list(primaryOutletsOf(host))
+function missingEvidenceBlockers(host: HostPolicy, { byLoad, acceptRisk }: ProofOptions): Hold[] {
+  const outlets = formatList(getPrimaryOutletKeys(host))
   if (outlets === '') return [{ code: 'unmapped', sentence: `No power device is configured for ${host.name}.` }]
   if (byLoad)
     return [{ code: 'no-meter', sentence: `Outlet ${outlets} has no power meter, so it cannot be load-tested.` }]
@@ -130,14 +139,17 @@ function missingEvidence(host: HostPolicy, { byLoad, acceptRisk }: ProofOptions)
  * Flattens groups of objections, and drops any whose code appears in an earlier group. The guards and the update checks
  * often report the same problem.
  */
-function withoutRepeats(groups: readonly (readonly Hold[])[]): Hold[] {
-  return groups.flatMap((group, at) =>
-    group.filter(({ code }) => !groups.slice(0, at).some((earlier) => earlier.some((each) => each.code === code))),
+function dedupeBlockers(groups: readonly (readonly Hold[])[]): Hold[] {
+  return groups.flatMap((group, index) =>
+    group.filter(
+      ({ code }) =>
+        !groups.slice(0, index).some((earlierGroup) => earlierGroup.some((blocker) => blocker.code === code)),
+    ),
   )
 }
 
-function warningsOf({ evidence, acceptsRisk, outlets }: ProofProgress, context: InspectedHostContext): string[] {
-  const risk = `outlet ${list(outlets)} will be turned off without any evidence that it powers ${context.host}. Another machine may lose power.`
+function listTestWarnings({ evidence, acceptsRisk, outlets }: ProofProgress, context: InspectedHostContext): string[] {
+  const risk = `outlet ${formatList(outlets)} will be turned off without any evidence that it powers ${context.host}. Another machine may lose power.`
   return [
     ...(evidence === 'accepted' && acceptsRisk ? [`Because you accepted the risk, ${risk}`] : []),
     ...(evidence === undefined && acceptsRisk ? [`If the load test is inconclusive, ${risk}`] : []),
@@ -153,23 +165,26 @@ function describeSteps(
   { name, bootGraceMs }: HostPolicy,
   { site }: InspectedHostContext,
 ): string[] {
-  const outlet = `outlet ${list(outlets)}`
-  const cuts = kind === 'recovery-test'
-  const noout = cuts && site.ceph?.noout === false
+  const outlet = `outlet ${formatList(outlets)}`
+  const cutsPower = kind === 'recovery-test'
+  const setsNoout = cutsPower && site.ceph?.noout === false
   const steps: [isNeeded: boolean, what: string][] = [
-    [drains(options), `${site.ha.inUse ? `Put ${name} into HA maintenance, and move its` : 'Move the'} guests away.`],
+    [
+      needsDrain(options),
+      `${site.ha.inUse ? `Put ${name} into HA maintenance, and move its` : 'Move the'} guests away.`,
+    ],
     [
       load !== undefined,
-      `Put CPU load on ${name} ${LOAD_ROUNDS} times for ${durationText(LOAD_MS)}, and check that the power draw rises only on ${outlet}.`,
+      `Put CPU load on ${name} ${LOAD_ROUNDS} times for ${formatDurationText(LOAD_PULSE_MS)}, and check that the power draw rises only on ${outlet}.`,
     ],
-    [cuts && site.ha.inUse, `Wait until HA has released its watchdog on ${name}.`],
-    [cuts, noout ? 'Set Ceph’s noout flag, and sync the file systems.' : 'Sync the file systems.'],
+    [cutsPower && site.ha.inUse, `Wait until HA has released its watchdog on ${name}.`],
+    [cutsPower, setsNoout ? 'Set Ceph’s noout flag, and sync the file systems.' : 'Sync the file systems.'],
     [
-      cuts,
-      `Turn ${outlet} off for ${durationText(VERIFICATION_OFF_TIME_MS)}. If another host goes down, turn the outlet back on immediately.`,
+      cutsPower,
+      `Turn ${outlet} off for ${formatDurationText(VERIFICATION_OFF_TIME_MS)}. If another host goes down, turn the outlet back on immediately.`,
     ],
-    [cuts, `Give ${name} ${durationText(bootGraceMs)} to boot, and wait for quorum and storage.`],
-    [drains(options), `Move the guests back${noout ? ', and clear noout' : ''}.`],
+    [cutsPower, `Give ${name} ${formatDurationText(bootGraceMs)} to boot, and wait for quorum and storage.`],
+    [needsDrain(options), `Move the guests back${setsNoout ? ', and clear noout' : ''}.`],
   ]
-  return steps.flatMap(([isNeeded, what]) => (isNeeded ? [what] : []))
+  return steps.flatMap(([isNeeded, description]) => (isNeeded ? [description] : []))
 }

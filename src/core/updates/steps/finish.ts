@@ -1,15 +1,15 @@
-import { durationText, list } from '../../phrase.ts'
-import { changesToUndo, currentHost } from '../../queries/live-update.ts'
-import { runNameOf } from '../../queries/proofs.ts'
-import { measuredSince } from '../../recovery/verification.ts'
+import { formatDurationText, formatList } from '../../format.ts'
+import { changesToUndo, currentHost } from '../../queries/active-update.ts'
+import { getRunDisplayName } from '../../queries/proofs.ts'
+import { measureElapsedMs } from '../../recovery/verification.ts'
 import type { Draft } from '../../state/draft.ts'
 import type { HostUpdate, UpdateRun } from '../../state/features/updates.ts'
 import { elapsedMs } from '../../time.ts'
 import { serviceBlockers } from '../checks.ts'
 import type { InspectedHostContext } from '../host-context.ts'
-import type { UpdateRunEditor } from '../run-edit.ts'
+import type { UpdateRunEditor } from '../run-editor.ts'
 
-const MAX_KEPT_RUNS = 20
+const MAX_STORED_RUNS = 20
 
 const HOST_RESULT_LABELS: Readonly<Record<HostUpdate['result'], string>> = {
   updated: 'updated',
@@ -26,89 +26,91 @@ export function needsCanaryObservation({ policy, host, run }: UpdateRunEditor): 
  * Checks that the first updated host (the canary) stays online, does not reboot and keeps its services running.
  * Resuming the update restarts the observation period.
  */
-export function observeCanary(edit: UpdateRunEditor, context: InspectedHostContext): void {
-  const { host, since, observedBootId = context.facts.bootId } = edit.host
-  const pauseMs = edit.policy.canary?.pauseMs ?? 0
+export function observeCanary(editor: UpdateRunEditor, context: InspectedHostContext): void {
+  const { host, since, observedBootId = context.facts.bootId } = editor.host
+  const pauseMs = editor.policy.canary?.pauseMs ?? 0
   if (!context.node.online || observedBootId !== context.facts.bootId) {
-    return edit.stop(
+    return editor.stop(
       'canary-failed',
       `The first updated host, ${host}, has rebooted or left the cluster since its update.`,
     )
   }
-  if (edit.host.observedBootId === undefined) edit.setHost({ observedBootId })
-  if (edit.isBlockedBy(serviceBlockers(context))) return
-  if (edit.sinceMs(since) >= pauseMs) finishHost(edit)
-  else edit.rest('canary', `Monitoring ${host}, the first updated host, for ${durationText(pauseMs)}.`)
+  if (editor.host.observedBootId === undefined) editor.setHost({ observedBootId })
+  if (editor.isBlockedBy(serviceBlockers(context))) return
+  if (editor.sinceMs(since) >= pauseMs) finishHost(editor)
+  else editor.rest('canary', `Monitoring ${host}, the first updated host, for ${formatDurationText(pauseMs)}.`)
 }
 
 /**
  * Finishes the update of a host that is back in service. If a problem was recorded earlier, the update stops now, even
  * if this was the last host.
  */
-export function finishHost(edit: UpdateRunEditor): void {
-  const { draft } = edit
-  const { host, result, trouble } = edit.host
+export function finishHost(editor: UpdateRunEditor): void {
+  const { draft } = editor
+  const { host, result, trouble } = editor.host
   // A standalone test has no further hosts that stopping the run would protect, so reporting the problem is enough.
-  if (trouble !== undefined && !edit.run.isProof) {
-    edit.setHost({ trouble: undefined })
-    return edit.stop(trouble.code, trouble.sentence)
+  if (trouble !== undefined && !editor.run.isProof) {
+    editor.setHost({ trouble: undefined })
+    return editor.stop(trouble.code, trouble.sentence)
   }
-  if (edit.host.proof !== undefined) finishProof(edit)
-  edit.goToStep('finished', { finishedAt: draft.now })
-  edit.set({ lastAction: undefined })
-  if (!edit.run.isProof) draft.report('update-progress', `${host} is ${HOST_RESULT_LABELS[result]}.`, { host })
-  if (edit.run.abortedBy !== undefined || currentHost(edit.run) === undefined) endRun(draft, edit.run)
+  if (editor.host.proof !== undefined) finishOutletTest(editor)
+  editor.goToStep('finished', { finishedAt: draft.now })
+  editor.set({ lastAction: undefined })
+  if (!editor.run.isProof) draft.report('update-progress', `${host} is ${HOST_RESULT_LABELS[result]}.`, { host })
+  if (editor.run.abortedBy !== undefined || currentHost(editor.run) === undefined) endRun(draft, editor.run)
 }
 
 /**
  * Completes a test. If it produced a new proof, the time taken to move the guests back is added to that proof. If it
  * was part of an update, its result is added to the update's report.
  */
-function finishProof(edit: UpdateRunEditor): void {
-  const { draft } = edit
-  const { host } = edit.host
-  const { outcome, kind } = edit.proof
+function finishOutletTest(editor: UpdateRunEditor): void {
+  const { draft } = editor
+  const { host } = editor.host
+  const { outcome, kind } = editor.proof
   const proofs = draft.state.hosts[host]?.proofs ?? []
-  const last = proofs.at(-1)
-  if (outcome?.ok && kind === 'recovery-test' && last?.by === 'test')
-    draft.putRecord(host, { proofs: proofs.with(-1, { ...last, returnMs: measuredSince(draft, outcome.at) }) })
-  if (outcome !== undefined && !edit.run.isProof) edit.note(outcome.sentence)
+  const lastProof = proofs.at(-1)
+  if (outcome?.ok && kind === 'recovery-test' && lastProof?.by === 'test')
+    draft.updateHostRecord(host, {
+      proofs: proofs.with(-1, { ...lastProof, returnMs: measureElapsedMs(draft, outcome.at) }),
+    })
+  if (outcome !== undefined && !editor.run.isProof) editor.note(outcome.sentence)
 }
 
 /** Ends the run and returns its report. */
 export function endRun(draft: Draft, run: UpdateRun): string {
-  const left = changesToUndo(run)
-  const installing = run.hosts.filter(({ upgrade }) => upgrade?.state === 'running')
-  const isUndone = left.length > 0 || run.hosts.some(hasUnrevertedChanges)
-  const finished = isUndone ? 'ended with unfinished work' : 'has finished'
-  const how = run.abortedBy === undefined ? finished : `was aborted by ${run.abortedBy}`
-  const results = Object.entries(HOST_RESULT_LABELS).flatMap(([result, words]) => {
+  const pendingUndos = changesToUndo(run)
+  const upgradingHosts = run.hosts.filter(({ upgrade }) => upgrade?.state === 'running')
+  const hasUnfinishedWork = pendingUndos.length > 0 || run.hosts.some(hasUnrevertedChanges)
+  const completionText = hasUnfinishedWork ? 'ended with unfinished work' : 'has finished'
+  const endText = run.abortedBy === undefined ? completionText : `was aborted by ${run.abortedBy}`
+  const results = Object.entries(HOST_RESULT_LABELS).flatMap(([result, label]) => {
     const hosts = run.hosts.filter((host) => host.result === result).map(({ host }) => host)
-    return hosts.length === 0 ? [] : [`${list(hosts)} ${words}`]
+    return hosts.length === 0 ? [] : [`${formatList(hosts)} ${label}`]
   })
-  const tested = run.isProof && run.hosts[0]
-  const outcome = tested?.proof?.outcome
-  const cause = run.abortedBy === undefined ? 'was abandoned by an instance that runs an older version' : how
-  const verdict = outcome?.sentence ?? `The ${runNameOf(run)} of ${tested?.host} ${cause}.`
+  const testedHost = run.isProof && run.hosts[0]
+  const outcome = testedHost?.proof?.outcome
+  const cause = run.abortedBy === undefined ? 'was abandoned by an instance that runs an older version' : endText
+  const testSummary = outcome?.sentence ?? `The ${getRunDisplayName(run)} of ${testedHost?.host} ${cause}.`
   const sentence = [
-    tested === undefined
-      ? `The update ${how} after ${durationText(elapsedMs(run.startedAt, draft.now))}: ${results.join('; ')}.`
-      : verdict,
-    ...(left.length === 0 ? [] : [`You need to undo these changes by hand: ${list(left)}.`]),
-    ...installing.map(
+    testedHost === undefined
+      ? `The update ${endText} after ${formatDurationText(elapsedMs(run.startedAt, draft.now))}: ${results.join('; ')}.`
+      : testSummary,
+    ...(pendingUndos.length === 0 ? [] : [`You need to undo these changes by hand: ${formatList(pendingUndos)}.`]),
+    ...upgradingHosts.map(
       ({ host }) => `dpkg may still be running on ${host}, which is no longer protected from a power cycle.`,
     ),
-    ...run.hosts.flatMap(({ notes }) => notes).filter((note) => !verdict.includes(note)),
+    ...run.hosts.flatMap(({ notes }) => notes).filter((note) => !testSummary.includes(note)),
   ].join(' ')
-  const older = Object.values(draft.state.updateRuns)
+  const olderRuns = Object.values(draft.state.updateRuns)
     .filter(({ id }) => id !== run.id)
     .sort((a, b) => b.startedAt.wallMs - a.startedAt.wallMs)
-  for (const { id } of older.slice(MAX_KEPT_RUNS - 1)) draft.put('updateRuns', id, undefined)
+  for (const { id } of olderRuns.slice(MAX_STORED_RUNS - 1)) draft.put('updateRuns', id, undefined)
   draft.put('updateRuns', run.id, { ...run, waiting: undefined, paused: undefined, ended: { at: draft.now, sentence } })
-  const hasFailed = tested?.trouble !== undefined || run.hosts.some(({ proof }) => proof?.outcome?.ok === false)
-  const severity = isUndone || hasFailed ? 'warning' : 'info'
-  if (tested === undefined) draft.report('update-ended', sentence, { severity })
-  else draft.report('proof-ended', sentence, { severity, host: tested.host })
+  const hasFailed = testedHost?.trouble !== undefined || run.hosts.some(({ proof }) => proof?.outcome?.ok === false)
+  const severity = hasUnfinishedWork || hasFailed ? 'warning' : 'info'
+  if (testedHost === undefined) draft.report('update-ended', sentence, { severity })
+  else draft.report('proof-ended', sentence, { severity, host: testedHost.host })
   return sentence
 }
 

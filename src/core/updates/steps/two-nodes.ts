@@ -1,10 +1,10 @@
-import { decideSettingRelease, settingOwnersOf } from '../../actions/shared-settings.ts'
-import { LRM_IDLE_MS } from '../../node-watchdog/holding.ts'
-import { list } from '../../phrase.ts'
+import { decideSettingRelease, listSettingOwners } from '../../actions/shared-settings.ts'
+import { formatList } from '../../format.ts'
+import { LRM_IDLE_MS } from '../../node-watchdog/lrm.ts'
 import type { HostUpdate } from '../../state/features/updates.ts'
+import { findTwoNodePeer } from '../cluster-state.ts'
 import type { HostContext } from '../host-context.ts'
-import type { UpdateRunEditor } from '../run-edit.ts'
-import { otherNodeOfTwoNodeCluster } from '../site.ts'
+import type { UpdateRunEditor } from '../run-editor.ts'
 
 type HaRelease = NonNullable<HostUpdate['haRelease']>
 
@@ -13,16 +13,16 @@ type HaRelease = NonNullable<HostUpdate['haRelease']>
  * fences itself if its LRM holds the watchdog. Returns true if no LRM holds or can take the watchdog. Otherwise it asks
  * HA to release the watchdogs, or waits.
  */
-export function releaseWatchdogs(edit: UpdateRunEditor, { site, node }: HostContext): boolean {
-  if (otherNodeOfTwoNodeCluster(site, node.node) === undefined) return true
+export function releaseWatchdogs(editor: UpdateRunEditor, { site, node }: HostContext): boolean {
+  if (findTwoNodePeer(site, node.node) === undefined) return true
   const { disarmed, services, holding } = site.ha
   if ((disarmed || services.length === 0) && holding.length === 0) return true
-  const release = chooseHaReleaseMethod(edit, site.ha)
+  const release = chooseHaReleaseMethod(editor, site.ha)
   if (!disarmed && (release.method === 'disarm' || services.length > 0)) {
-    edit.send({ do: 'quiet-ha', ...release }, { haRelease: release })
+    editor.send({ do: 'quiet-ha', ...release }, { haRelease: release })
   } else {
-    const sentence = `HA has not released its watchdog on ${list(holding)} yet. With pve-ha-manager older than 5.1.3, this takes ten minutes.`
-    edit.wait('ha-not-released', sentence, LRM_IDLE_MS + edit.policy.waitDeadlineMs)
+    const sentence = `HA has not released its watchdog on ${formatList(holding)} yet. With pve-ha-manager older than 5.1.3, this takes ten minutes.`
+    editor.wait('ha-not-released', sentence, LRM_IDLE_MS + editor.policy.waitDeadlineMs)
   }
   return false
 }
@@ -31,16 +31,19 @@ function chooseHaReleaseMethod(
   { host, run }: UpdateRunEditor,
   { canDisarm, services }: HostContext['site']['ha'],
 ): HaRelease {
-  const known = host.haRelease
+  const previousRelease = host.haRelease
   // The Proxmox API client refuses to disarm HA while one node still has an older version, such as after the first
   // host's upgrade.
   const isRefused = run.lastAction?.result?.code === 'not-supported'
-  if (known?.method !== 'ignore' && canDisarm && !isRefused) return { method: 'disarm' }
+  if (previousRelease?.method !== 'ignore' && canDisarm && !isRefused) return { method: 'disarm' }
   // A resource that is ignored already is no longer listed, so its requested state has to be kept from the earlier attempt.
-  const before = known?.method === 'ignore' ? known.services : []
+  const ignoredServices = previousRelease?.method === 'ignore' ? previousRelease.services : []
   return {
     method: 'ignore',
-    services: [...before, ...services.filter(({ sid }) => !before.some((each) => each.sid === sid))],
+    services: [
+      ...ignoredServices,
+      ...services.filter(({ sid }) => !ignoredServices.some((service) => service.sid === sid)),
+    ],
   }
 }
 
@@ -48,19 +51,19 @@ function chooseHaReleaseMethod(
  * Undoes the release of the watchdogs, and reports whether that is done. It is called only while the cluster has
  * quorum.
  */
-export function rearmHa(edit: UpdateRunEditor): boolean {
-  const { haRelease, cluster } = edit.host
+export function rearmHa(editor: UpdateRunEditor): boolean {
+  const { haRelease, cluster } = editor.host
   if (haRelease === undefined) return true
-  const others =
-    haRelease.method === 'disarm' ? settingOwnersOf(edit.draft.state, cluster, 'ha-disarmed', 'update') : []
-  const next = decideSettingRelease(others)
+  const otherOwners =
+    haRelease.method === 'disarm' ? listSettingOwners(editor.draft.state, cluster, 'ha-disarmed', 'update') : []
+  const decision = decideSettingRelease(otherOwners)
   const { isUndoing: _, ...release } = haRelease
-  const work = { do: 'arm-ha', ...release } as const
-  if (next.do === 'leave' || edit.wasActionAccepted(work)) {
-    edit.setHost({ haRelease: undefined })
-    edit.set({ turn: edit.run.turn + 1 })
-  } else if (next.do === 'wait') edit.rest('ha-disarmed', `HA will stay disarmed for ${next.reason}.`)
-  else edit.send(work, { haRelease: { ...haRelease, isUndoing: true } })
+  const action = { do: 'arm-ha', ...release } as const
+  if (decision.do === 'leave' || editor.wasActionAccepted(action)) {
+    editor.setHost({ haRelease: undefined })
+    editor.set({ turn: editor.run.turn + 1 })
+  } else if (decision.do === 'wait') editor.rest('ha-disarmed', `HA will stay disarmed for ${decision.reason}.`)
+  else editor.send(action, { haRelease: { ...haRelease, isUndoing: true } })
   // The next step needs a new observation in which HA manages its guests again.
   return false
 }

@@ -1,16 +1,16 @@
-import { durationText } from '../../phrase.ts'
+import { formatDurationText } from '../../format.ts'
 import type { HostObservation } from '../../state/features/update-observation.ts'
 import type { HostUpdate, UpdateRun } from '../../state/features/updates.ts'
-import { hostProblemBlockers, packageManagerBlockers, rebootReasonsOf, serviceBlockers } from '../checks.ts'
+import { hostProblemBlockers, listRebootReasons, packageManagerBlockers, serviceBlockers } from '../checks.ts'
 import type { InspectedHostContext } from '../host-context.ts'
-import type { UpdateRunEditor } from '../run-edit.ts'
+import type { UpdateRunEditor } from '../run-editor.ts'
 import { releaseWatchdogs } from './two-nodes.ts'
 
 /**
  * The time after which an unreachable host is reported. An upgrade may restart the network and sshd, but that never
  * takes this long.
  */
-const UNREACHABLE_MS = 5 * 60_000
+const UNREACHABLE_TIMEOUT_MS = 5 * 60_000
 
 /**
  * Returns the name of the upgrade's systemd unit. It includes the start time, because run IDs restart at 1 after the
@@ -20,69 +20,71 @@ export function upgradeUnitName({ id, startedS }: UpdateRun, attempt: number): s
   return `proxmox-watchdog-${id}-${startedS}-upgrade-${attempt}`
 }
 
-export function upgrade(edit: UpdateRunEditor, context: InspectedHostContext): void {
-  const { host, run, policy } = edit
-  if (edit.isBlockedBy(packageManagerBlockers(context))) return
-  if (host.work?.packages === 0 || host.upgrade?.state === 'done') return afterUpgrade(edit, context)
+export function upgrade(editor: UpdateRunEditor, context: InspectedHostContext): void {
+  const { host, run, policy } = editor
+  if (editor.isBlockedBy(packageManagerBlockers(context))) return
+  if (host.work?.packages === 0 || host.upgrade?.state === 'done') return continueAfterUpgrade(editor, context)
   if (host.work?.restartsCluster === true || host.work?.rebootReasons.length !== 0) {
-    if (!releaseWatchdogs(edit, context)) return
+    if (!releaseWatchdogs(editor, context)) return
   }
   // Each systemd unit runs only once. A start that may have been lost is repeated under the same unit name, and only a
   // failed upgrade gets a new name.
   const attempt = (host.upgrade?.attempt ?? 1) + (host.upgrade?.state === 'failed' ? 1 : 0)
   const { changedFiles, upgradeDeadlineMs: deadlineMs } = policy
-  edit.send(
+  editor.send(
     { do: 'upgrade', unit: upgradeUnitName(run, attempt), securityOnly: run.securityOnly, changedFiles, deadlineMs },
-    { result: 'incomplete', upgrade: { attempt, state: 'running', since: edit.draft.now } },
+    { result: 'incomplete', upgrade: { attempt, state: 'running', since: editor.draft.now } },
   )
 }
 
 /**
  * Decides whether to reboot from the host's current state, regardless of what the check before the upgrade predicted.
  */
-function afterUpgrade(edit: UpdateRunEditor, context: InspectedHostContext): void {
-  const rebootReasons = rebootReasonsOf(context.facts)
-  const reboots = rebootReasons.length > 0
-  if (edit.isBlockedBy([...hostProblemBlockers(context.facts.problems, reboots), ...serviceBlockers(context)])) return
-  const work = edit.host.work && { ...edit.host.work, rebootReasons }
-  if (reboots) edit.goToStep('rebooting', { work })
-  else edit.goToStep('starting-guests', { work, result: 'updated' })
+function continueAfterUpgrade(editor: UpdateRunEditor, context: InspectedHostContext): void {
+  const rebootReasons = listRebootReasons(context.facts)
+  const needsReboot = rebootReasons.length > 0
+  if (editor.isBlockedBy([...hostProblemBlockers(context.facts.problems, needsReboot), ...serviceBlockers(context)]))
+    return
+  const work = editor.host.work && { ...editor.host.work, rebootReasons }
+  if (needsReboot) editor.goToStep('rebooting', { work })
+  else editor.goToStep('starting-guests', { work, result: 'updated' })
 }
 
 /** Monitors a running upgrade, even during a pause or a power failure, because other features wait for it to end. */
 export function watchUpgrade(
-  edit: UpdateRunEditor,
-  known: NonNullable<HostUpdate['upgrade']>,
+  editor: UpdateRunEditor,
+  progress: NonNullable<HostUpdate['upgrade']>,
   { inspected }: HostObservation,
 ): void {
-  const { host } = edit.host
+  const { host } = editor.host
   if (!inspected.ok) {
-    if (known.unreachableSince === undefined) edit.setHost({ upgrade: { ...known, unreachableSince: edit.draft.now } })
-    else if (edit.isDeadlineExceeded(known.unreachableSince, UNREACHABLE_MS)) {
-      const sentence = `${host} has been unreachable for ${durationText(UNREACHABLE_MS)} during its upgrade. It will not be power-cycled, because dpkg may be running. Check its console.`
-      edit.stop('upgrade-unreachable', `${sentence} ${inspected.sentence}`)
+    if (progress.unreachableSince === undefined)
+      editor.setHost({ upgrade: { ...progress, unreachableSince: editor.draft.now } })
+    else if (editor.isDeadlineExceeded(progress.unreachableSince, UNREACHABLE_TIMEOUT_MS)) {
+      const sentence = `${host} has been unreachable for ${formatDurationText(UNREACHABLE_TIMEOUT_MS)} during its upgrade. It will not be power-cycled, because dpkg may be running. Check its console.`
+      editor.stop('upgrade-unreachable', `${sentence} ${inspected.sentence}`)
     }
     return
   }
-  if (known.unreachableSince !== undefined) edit.setHost({ upgrade: { ...known, unreachableSince: undefined } })
+  if (progress.unreachableSince !== undefined) editor.setHost({ upgrade: { ...progress, unreachableSince: undefined } })
   const { state = 'running', sentence } = inspected.facts.upgrade ?? {}
-  if (state === 'running') return handleUpgradeRunning(edit, known, sentence)
-  if (state === 'missing' && edit.isSettling()) return
-  edit.setHost({ upgrade: { attempt: known.attempt, since: known.since, state } })
-  edit.set({ turn: edit.run.turn + 1, waiting: undefined })
-  if (state === 'failed') edit.stop('upgrade-failed', sentence ?? `The upgrade of ${host} has failed.`)
-  else if (state === 'done' && sentence !== undefined) edit.note(sentence)
+  if (state === 'running') return handleUpgradeRunning(editor, progress, sentence)
+  if (state === 'missing' && editor.isSettling()) return
+  editor.setHost({ upgrade: { attempt: progress.attempt, since: progress.since, state } })
+  editor.set({ turn: editor.run.turn + 1, waiting: undefined })
+  if (state === 'failed') editor.stop('upgrade-failed', sentence ?? `The upgrade of ${host} has failed.`)
+  else if (state === 'done' && sentence !== undefined) editor.note(sentence)
 }
 
 function handleUpgradeRunning(
-  edit: UpdateRunEditor,
+  editor: UpdateRunEditor,
   { since, attempt }: NonNullable<HostUpdate['upgrade']>,
-  doing = '',
+  statusText = '',
 ): void {
-  const { host } = edit.host
-  const { upgradeDeadlineMs } = edit.policy
-  if (edit.isDeadlineExceeded(since, upgradeDeadlineMs)) {
-    const sentence = `The upgrade of ${host} is still running after ${durationText(upgradeDeadlineMs)}, in unit ${upgradeUnitName(edit.run, attempt)}. It will not be interrupted.`
-    edit.stop('upgrade-overdue', `${sentence} ${doing}`.trim())
-  } else edit.rest('upgrade-running', `${host} is installing packages. ${doing}`.trim())
+  const { host } = editor.host
+  const { upgradeDeadlineMs } = editor.policy
+  if (editor.isDeadlineExceeded(since, upgradeDeadlineMs)) {
+    const sentence = `The upgrade of ${host} is still running after ${formatDurationText(upgradeDeadlineMs)}, in unit ${upgradeUnitName(editor.run, attempt)}. It will not be interrupted.`
+    editor.stop('upgrade-overdue', `${sentence} ${statusText}`.trim())
+  } else editor.rest('upgrade-running', `${host} is installing packages. ${statusText}`.trim())
 }

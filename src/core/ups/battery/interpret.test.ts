@@ -2,13 +2,13 @@ import { describe, expect, test } from 'vitest'
 import { POLICY } from '../../../../test/faces/situation.ts'
 import { UPS } from '../../../../test/faces/ups-situation.ts'
 import { decide } from '../../decide.ts'
-import { powerSourceOf, upsesInUnknownState } from '../../queries/supply.ts'
-import { apply } from '../../state/apply.ts'
-import type { UpsReading } from '../../state/features/ups-site.ts'
+import { getPowerSource, upsesInUnknownState } from '../../queries/supply.ts'
+import { applyChanges } from '../../state/apply.ts'
+import type { UpsReading } from '../../state/features/ups-observation.ts'
 import { EMPTY_SNAPSHOT, initialState } from '../../state/initial.ts'
 import type { Event, State } from '../../state/types.ts'
 import type { UpsHostPolicy } from '../../state/ups-policy.ts'
-import type { At } from '../../time.ts'
+import type { Instant } from '../../time.ts'
 
 /** The reading that a UPS returns from now on, or `undefined` if it does not respond. */
 type Words = (Partial<UpsReading> & { readonly is: string }) | undefined
@@ -32,7 +32,7 @@ class Site {
     this.state = initialState(EMPTY_SNAPSHOT, { ...POLICY, mode: 'dry-run', ups }, this.now)
   }
 
-  get now(): At {
+  get now(): Instant {
     return { wallMs: 1_700_000_000_000 + this.#nowS * SECOND, bootId: 'boot', monoMs: this.#nowS * SECOND }
   }
 
@@ -49,7 +49,7 @@ class Site {
             ? { ...base, hearing: 'unreachable', status: [] }
             : { ...base, hearing: 'heard', status: is.split(' ') }
         const decision = decide(this.state, { kind: 'ups-read', readings: [reading] }, this.now)
-        this.state = apply(this.state, decision.changes)
+        this.state = applyChanges(this.state, decision.changes)
         this.events.push(...decision.events)
       }
     }
@@ -61,7 +61,7 @@ class Site {
   }
 
   supply(name: string): string {
-    return powerSourceOf(this.state, { name, deadMs: 15 * SECOND }, this.now)
+    return getPowerSource(this.state, { name, deadMs: 15 * SECOND }, this.now)
   }
 }
 

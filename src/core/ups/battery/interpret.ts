@@ -1,14 +1,14 @@
 import type { LiveUpsState, StoredUpsState, UpsPowerSource } from '../../state/features/ups.ts'
-import type { UpsReading } from '../../state/features/ups-site.ts'
-import { type At, elapsedMs } from '../../time.ts'
+import type { UpsReading } from '../../state/features/ups-observation.ts'
+import { elapsedMs, type Instant } from '../../time.ts'
 
 /** An input voltage below this means that mains has failed. */
-const NO_INPUT_VOLTS = 50
+const MIN_MAINS_VOLTS = 50
 /**
  * The drop in charge that counts as draining. A fully charged battery sometimes loses a percent or two, which is also
  * reported as `DISCHRG`.
  */
-const DRAINED_PERCENT = 5
+const DRAIN_THRESHOLD_PERCENT = 5
 const DRAIN_DETECTION_WINDOW_MS = 30 * 60_000
 /** A runtime this short is implausible for a battery that is at least half full, unless the UPS reports `LB`. */
 const IMPLAUSIBLE_RUNTIME_MS = 60_000
@@ -39,25 +39,30 @@ export type InterpretedReading = {
  */
 export function interpretReading(
   raw: UpsReading,
-  row: StoredUpsState | undefined,
-  before: LiveUpsState | undefined,
+  stored: StoredUpsState | undefined,
+  previous: LiveUpsState | undefined,
 ): InterpretedReading {
-  const tells = detectWorkingSensors(raw, row)
-  const reading = dropImplausibleValues(raw, tells)
-  const hasInput = hasMainsInput(reading, tells)
-  const discharging = dischargingSince(reading, before)
-  const isDraining = hasInput === undefined && isBatteryDraining(reading, row, before, discharging)
-  return { reading, supply: supplyFromFlags(reading, row, hasInput, isDraining), tells, discharging }
+  const workingSensors = detectWorkingSensors(raw, stored)
+  const reading = dropImplausibleValues(raw, workingSensors)
+  const hasInput = hasMainsInput(reading, workingSensors)
+  const discharging = findDischargeStart(reading, previous)
+  const isDraining = hasInput === undefined && isBatteryDraining(reading, stored, previous, discharging)
+  return {
+    reading,
+    supply: derivePowerSource(reading, stored, hasInput, isDraining),
+    tells: workingSensors,
+    discharging,
+  }
 }
 
 function detectWorkingSensors(
   { chargePercent = 0, inputVolts = 0 }: UpsReading,
-  row: StoredUpsState | undefined,
+  stored: StoredUpsState | undefined,
 ): InterpretedReading['tells'] {
-  const before = row?.tells ?? ((row?.chargePercent ?? 0) > 0 ? (['charge'] as const) : [])
-  const isNew = { charge: chargePercent > 0, volts: inputVolts >= NO_INPUT_VOLTS }
-  const now = (['charge', 'volts'] as const).filter((name) => isNew[name] || before.includes(name))
-  return now.length === before.length ? before : now
+  const previousSensors = stored?.tells ?? ((stored?.chargePercent ?? 0) > 0 ? (['charge'] as const) : [])
+  const hasValue = { charge: chargePercent > 0, volts: inputVolts >= MIN_MAINS_VOLTS }
+  const sensors = (['charge', 'volts'] as const).filter((name) => hasValue[name] || previousSensors.includes(name))
+  return sensors.length === previousSensors.length ? previousSensors : sensors
 }
 
 /**
@@ -65,37 +70,42 @@ function detectWorkingSensors(
  * the low-battery flag `LB`, which is set long before a battery is empty. A runtime of 0 is dropped because many
  * drivers report 0 when they have no estimate (nutdrv_qx without `runtimecal`).
  */
-function dropImplausibleValues(raw: UpsReading, tells: InterpretedReading['tells']): UpsReading {
+function dropImplausibleValues(raw: UpsReading, workingSensors: InterpretedReading['tells']): UpsReading {
   const { chargePercent, runtimeMs, ...rest } = raw
   const isLow = raw.status.includes('LB')
   const isOnBattery = raw.status.includes('OB')
-  const isCharge =
-    chargePercent !== undefined && (chargePercent > 0 || (isOnBattery ? isLow : tells.includes('charge')))
-  const charge = isCharge ? Math.min(100, chargePercent) : undefined
-  const isOdd = runtimeMs !== undefined && runtimeMs <= IMPLAUSIBLE_RUNTIME_MS && (charge ?? 0) >= HALF_CHARGE_PERCENT
-  const isRuntime = runtimeMs !== undefined && ((isOnBattery && isLow) || (runtimeMs > 0 && !isOdd))
+  const isChargeValid =
+    chargePercent !== undefined && (chargePercent > 0 || (isOnBattery ? isLow : workingSensors.includes('charge')))
+  const charge = isChargeValid ? Math.min(100, chargePercent) : undefined
+  const isRuntimeImplausible =
+    runtimeMs !== undefined && runtimeMs <= IMPLAUSIBLE_RUNTIME_MS && (charge ?? 0) >= HALF_CHARGE_PERCENT
+  const isRuntimeValid = runtimeMs !== undefined && ((isOnBattery && isLow) || (runtimeMs > 0 && !isRuntimeImplausible))
   return {
     ...rest,
     chargePercent: charge,
-    ...(isRuntime ? { runtimeMs } : {}),
+    ...(isRuntimeValid ? { runtimeMs } : {}),
   }
 }
 
 /** Reports whether mains is present at the input, or returns undefined if the UPS does not say. */
-function hasMainsInput({ status, inputVolts }: UpsReading, tells: InterpretedReading['tells']): boolean | undefined {
+function hasMainsInput(
+  { status, inputVolts }: UpsReading,
+  workingSensors: InterpretedReading['tells'],
+): boolean | undefined {
   if (status.includes('ACFAIL')) return false
-  return inputVolts === undefined || !tells.includes('volts') ? undefined : inputVolts >= NO_INPUT_VOLTS
+  return inputVolts === undefined || !workingSensors.includes('volts') ? undefined : inputVolts >= MIN_MAINS_VOLTS
 }
 
-function dischargingSince(
+function findDischargeStart(
   { at, status, chargePercent }: UpsReading,
-  before: LiveUpsState | undefined,
+  previous: LiveUpsState | undefined,
 ): LiveUpsState['discharging'] {
   if (!status.includes('OL') || !status.includes('DISCHRG') || chargePercent === undefined) return undefined
-  const since = before?.discharging
-  const isFalling = (before?.heard?.chargePercent ?? 0) >= chargePercent
-  const isSame = since !== undefined && isFalling && elapsedMs(since.at, at) <= DRAIN_DETECTION_WINDOW_MS
-  return isSame ? since : { at, chargePercent }
+  const dischargeStart = previous?.discharging
+  const isFalling = (previous?.heard?.chargePercent ?? 0) >= chargePercent
+  const isSameDischarge =
+    dischargeStart !== undefined && isFalling && elapsedMs(dischargeStart.at, at) <= DRAIN_DETECTION_WINDOW_MS
+  return isSameDischarge ? dischargeStart : { at, chargePercent }
 }
 
 /**
@@ -104,41 +114,41 @@ function dischargingSince(
  */
 function isBatteryDraining(
   { status, chargePercent }: UpsReading,
-  row: StoredUpsState | undefined,
-  before: LiveUpsState | undefined,
-  since: LiveUpsState['discharging'],
+  stored: StoredUpsState | undefined,
+  previous: LiveUpsState | undefined,
+  dischargeStart: LiveUpsState['discharging'],
 ): boolean {
-  if (since === undefined || chargePercent === undefined || status.includes('TEST')) return false
-  if (since.chargePercent - chargePercent >= DRAINED_PERCENT) return true
-  const last = before?.heard
-  const wasThat = row?.supply === 'battery' && last?.status.includes('OL') === true
-  return wasThat && chargePercent <= (last.chargePercent ?? 0)
+  if (dischargeStart === undefined || chargePercent === undefined || status.includes('TEST')) return false
+  if (dischargeStart.chargePercent - chargePercent >= DRAIN_THRESHOLD_PERCENT) return true
+  const lastReading = previous?.heard
+  const wasDraining = stored?.supply === 'battery' && lastReading?.status.includes('OL') === true
+  return wasDraining && chargePercent <= (lastReading.chargePercent ?? 0)
 }
 
 /**
  * Derives the power source from the status flags. A calibration drains the battery on purpose and is not a power
  * failure; upsmon treats `OB LB CAL` the same way.
  */
-function supplyFromFlags(
+function derivePowerSource(
   { status, at }: UpsReading,
-  row: StoredUpsState | undefined,
+  stored: StoredUpsState | undefined,
   hasInput: boolean | undefined,
   isDraining: boolean,
 ): UpsPowerSource | undefined {
-  const says = (word: string) => status.includes(word)
-  if (says('OB') && (!says('CAL') || hasInput === false)) return 'battery'
-  if (says('DISCHRG') && hasInput === false) return 'battery'
-  if (says('OL')) return isDraining && !says('CAL') ? 'battery' : 'mains'
-  if (says('CAL') || says('BYPASS')) return supplyWithoutOlFlag(row, at)
-  return says('DISCHRG') ? 'battery' : undefined
+  const hasFlag = (flag: string) => status.includes(flag)
+  if (hasFlag('OB') && (!hasFlag('CAL') || hasInput === false)) return 'battery'
+  if (hasFlag('DISCHRG') && hasInput === false) return 'battery'
+  if (hasFlag('OL')) return isDraining && !hasFlag('CAL') ? 'battery' : 'mains'
+  if (hasFlag('CAL') || hasFlag('BYPASS')) return inferSourceWithoutOlFlag(stored, at)
+  return hasFlag('DISCHRG') ? 'battery' : undefined
 }
 
 /**
  * Returns the power source during bypass or calibration without `OL`. After a power failure, the return of mains is not
  * assumed at once.
  */
-function supplyWithoutOlFlag(row: StoredUpsState | undefined, at: At): UpsPowerSource {
-  if (row === undefined || row.supply === 'mains') return 'mains'
-  const isLong = row.supply === 'unknown' && elapsedMs(row.since, at) >= BYPASS_ASSUME_MAINS_MS
-  return isLong ? 'mains' : 'unknown'
+function inferSourceWithoutOlFlag(stored: StoredUpsState | undefined, at: Instant): UpsPowerSource {
+  if (stored === undefined || stored.supply === 'mains') return 'mains'
+  const hasWaitElapsed = stored.supply === 'unknown' && elapsedMs(stored.since, at) >= BYPASS_ASSUME_MAINS_MS
+  return hasWaitElapsed ? 'mains' : 'unknown'
 }

@@ -1,9 +1,9 @@
-import { hasFreshStatus, powerSourceOf, statusReadingOf, upsPolicyOf } from '../../queries/supply.ts'
+import { findUpsUnitPolicy, getPowerSource, getStatusReading, hasFreshStatus } from '../../queries/supply.ts'
 import type { UpsOutageUsage } from '../../state/features/ups.ts'
 import type { State } from '../../state/types.ts'
 import type { UpsHostPolicy, UpsPolicy } from '../../state/ups-policy.ts'
-import { type At, elapsedMs } from '../../time.ts'
-import type { OutageEditor } from '../outage-edit.ts'
+import { elapsedMs, type Instant } from '../../time.ts'
+import type { OutageEditor } from '../outage-editor.ts'
 
 /**
  * The assumed share of a UPS's load that comes from other equipment, such as switches, and from its own losses, if that
@@ -12,7 +12,7 @@ import type { OutageEditor } from '../outage-edit.ts'
 const ASSUMED_OTHER_LOAD_RATIO = 0.2
 
 /** The interval at which the energy total is updated. Each update causes a write to the state store. */
-const METER_EVERY_MS = 15_000
+const METERING_INTERVAL_MS = 15_000
 
 export type UpsLoadShares = {
   readonly unit: string
@@ -23,37 +23,37 @@ export type UpsLoadShares = {
 }
 
 /** Splits the load of a UPS among its hosts, by their outlet meters if available and otherwise equally. */
-export function upsLoadSharesOf(state: State, policy: UpsPolicy, unit: string): UpsLoadShares {
-  const fed = policy.hosts.filter(({ units }) => units.includes(unit))
-  const metered = fed.map(({ host, units }) => {
-    const watts = wattsOf(state, host)
+export function computeUpsLoadShares(state: State, policy: UpsPolicy, unit: string): UpsLoadShares {
+  const poweredHosts = policy.hosts.filter(({ units }) => units.includes(unit))
+  const hostDraws = poweredHosts.map(({ host, units }) => {
+    const watts = sumPrimaryOutletWatts(state, host)
     // A host with two power supplies splits its load between its UPSes.
     return { host, watts: watts === undefined ? undefined : watts / units.length }
   })
   const watts = state.upsNow[unit]?.heard?.watts
-  const known = metered.flatMap(({ watts: own }) => (own === undefined ? [] : [own]))
-  const sum = known.reduce((all, own) => all + own, 0)
+  const measuredWatts = hostDraws.flatMap(({ watts: hostWatts }) => (hostWatts === undefined ? [] : [hostWatts]))
+  const sum = measuredWatts.reduce((subtotal, hostWatts) => subtotal + hostWatts, 0)
   const total = Math.max(watts ?? sum / (1 - ASSUMED_OTHER_LOAD_RATIO), sum)
-  const isMetered = known.length > 0 && total > 0
-  const spare = isMetered ? total - sum : 1
-  const unknown = metered.length - known.length
-  const share = unknown === 0 ? 0 : (spare * (1 - ASSUMED_OTHER_LOAD_RATIO)) / unknown
-  const whole = isMetered ? total : 1
-  const hosts = metered.map(({ host, watts: own }) => ({
+  const isMetered = measuredWatts.length > 0 && total > 0
+  const unmeteredLoad = isMetered ? total - sum : 1
+  const unmeteredCount = hostDraws.length - measuredWatts.length
+  const defaultShare = unmeteredCount === 0 ? 0 : (unmeteredLoad * (1 - ASSUMED_OTHER_LOAD_RATIO)) / unmeteredCount
+  const totalLoad = isMetered ? total : 1
+  const hosts = hostDraws.map(({ host, watts: hostWatts }) => ({
     host,
-    watts: own,
-    ratio: (own ?? share) / whole,
+    watts: hostWatts,
+    ratio: (hostWatts ?? defaultShare) / totalLoad,
   }))
-  const taken = hosts.reduce((all, { ratio }) => all + ratio, 0)
-  return { unit, watts, hosts, restRatio: Math.max(0, 1 - taken) }
+  const hostsRatio = hosts.reduce((subtotal, { ratio }) => subtotal + ratio, 0)
+  return { unit, watts, hosts, restRatio: Math.max(0, 1 - hostsRatio) }
 }
 
 /** Returns the load of a UPS in percent of its capacity, or undefined if it reports none or is not responding. */
-export function loadPercentOf(state: State, policy: UpsPolicy, name: string, now: At): number | undefined {
-  const unit = upsPolicyOf(policy, name)
-  const heard = state.upsNow[name]?.heard
-  if (unit === undefined || heard === undefined || !hasFreshStatus(state, unit, now)) return undefined
-  const { loadPercent, watts, nominalWatts = unit.nominalWatts } = heard
+export function getUpsLoadPercent(state: State, policy: UpsPolicy, name: string, now: Instant): number | undefined {
+  const unit = findUpsUnitPolicy(policy, name)
+  const reading = state.upsNow[name]?.heard
+  if (unit === undefined || reading === undefined || !hasFreshStatus(state, unit, now)) return undefined
+  const { loadPercent, watts, nominalWatts = unit.nominalWatts } = reading
   if (loadPercent !== undefined) return loadPercent
   return watts === undefined || nominalWatts === undefined ? undefined : (watts / nominalWatts) * 100
 }
@@ -66,22 +66,22 @@ export function hostLoadPercent(
   state: State,
   policy: UpsPolicy,
   { host, units }: UpsHostPolicy,
-  now: At,
+  now: Instant,
 ): number | undefined {
-  const parts = units.flatMap((unit) => {
-    const load = loadPercentOf(state, policy, unit, now)
-    const own = upsLoadSharesOf(state, policy, unit).hosts.find((each) => each.host === host)
-    return load === undefined || own === undefined ? [] : [load * own.ratio]
+  const percents = units.flatMap((unit) => {
+    const load = getUpsLoadPercent(state, policy, unit, now)
+    const share = computeUpsLoadShares(state, policy, unit).hosts.find((entry) => entry.host === host)
+    return load === undefined || share === undefined ? [] : [load * share.ratio]
   })
-  return parts.length === 0 ? undefined : Math.max(...parts)
+  return percents.length === 0 ? undefined : Math.max(...percents)
 }
 
 /** Returns a host's power draw from the meters of its primary outlets, or undefined if one of them has no reading. */
-function wattsOf(state: State, host: string): number | undefined {
-  const refs = state.policy.hosts.find(({ name }) => name === host)?.levels[0] ?? []
-  if (refs.length === 0) return undefined
+function sumPrimaryOutletWatts(state: State, host: string): number | undefined {
+  const outlets = state.policy.hosts.find(({ name }) => name === host)?.levels[0] ?? []
+  if (outlets.length === 0) return undefined
   let sum = 0
-  for (const { device, outlet } of refs) {
+  for (const { device, outlet } of outlets) {
     const watts = state.devicesNow[device]?.readings[outlet]?.watts
     if (watts === undefined) return undefined
     sum += watts
@@ -90,54 +90,54 @@ function wattsOf(state: State, host: string): number | undefined {
 }
 
 /** Records each UPS's time on battery, lowest charge and delivered energy. */
-export function recordBatteryUsage(edit: OutageEditor): void {
-  const { policy, state, now } = edit
+export function recordBatteryUsage(editor: OutageEditor): void {
+  const { policy, state, now } = editor
   for (const unit of policy.units) {
-    const isDraining = powerSourceOf(state, unit, now) === 'battery'
-    const before = edit.outage.units[unit.name]
-    if (!isDraining && before?.since === undefined) continue
-    const metered = isDraining ? meterDischarge(edit, unit.name, before) : stopMetering(edit, before)
-    const isSeen = !isDraining || (hasFreshStatus(state, unit, now) && !isUpsOutputOff(state, unit.name))
-    const after = metered === undefined || isSeen || metered.unseen ? metered : { ...metered, unseen: true as const }
-    if (after !== undefined && after !== before) edit.set({ units: { ...edit.outage.units, [unit.name]: after } })
+    const isDraining = getPowerSource(state, unit, now) === 'battery'
+    const previous = editor.outage.units[unit.name]
+    if (!isDraining && previous?.since === undefined) continue
+    const usage = isDraining ? meterDischarge(editor, unit.name, previous) : stopMetering(editor, previous)
+    const isObserved = !isDraining || (hasFreshStatus(state, unit, now) && !isUpsOutputOff(state, unit.name))
+    const next = usage === undefined || isObserved || usage.unseen ? usage : { ...usage, unseen: true as const }
+    if (next !== undefined && next !== previous) editor.set({ units: { ...editor.outage.units, [unit.name]: next } })
   }
 }
 
 function isUpsOutputOff(state: State, unit: string): boolean {
-  return statusReadingOf(state.upsNow[unit])?.status.includes('OFF') === true
+  return getStatusReading(state.upsNow[unit])?.status.includes('OFF') === true
 }
 
-function stopMetering({ now }: OutageEditor, before: UpsOutageUsage | undefined): UpsOutageUsage | undefined {
-  if (before?.since === undefined) return before
-  const { since, meteredAt: _metered, ...rest } = before
-  return { ...rest, onBatteryMs: before.onBatteryMs + elapsedMs(since, now) }
+function stopMetering({ now }: OutageEditor, previous: UpsOutageUsage | undefined): UpsOutageUsage | undefined {
+  if (previous?.since === undefined) return previous
+  const { since, meteredAt: _metered, ...rest } = previous
+  return { ...rest, onBatteryMs: previous.onBatteryMs + elapsedMs(since, now) }
 }
 
-function meterDischarge(edit: OutageEditor, unit: string, before: UpsOutageUsage | undefined): UpsOutageUsage {
-  const { now, state } = edit
-  if (before?.since === undefined) {
+function meterDischarge(editor: OutageEditor, unit: string, previous: UpsOutageUsage | undefined): UpsOutageUsage {
+  const { now, state } = editor
+  if (previous?.since === undefined) {
     const since = state.upsUnits[unit]?.since ?? now
     // The time on battery is counted from the start of the power failure only if that was observed since the last
     // reboot.
-    const from = before === undefined && since.bootId === now.bootId ? since : now
-    return { unit, onBatteryMs: 0, wattMs: 0, ...before, since: from, meteredAt: now }
+    const from = previous === undefined && since.bootId === now.bootId ? since : now
+    return { unit, onBatteryMs: 0, wattMs: 0, ...previous, since: from, meteredAt: now }
   }
-  if (before.meteredAt === undefined) return { ...before, meteredAt: now }
-  const passedMs = elapsedMs(before.meteredAt, now)
-  if (passedMs < METER_EVERY_MS) return before
-  const heard = state.upsNow[unit]?.heard
-  const lowestChargePercent = lowest(before.lowestChargePercent, heard?.chargePercent)
-  const lowestRuntimeMs = lowest(before.lowestRuntimeMs, heard?.runtimeMs)
+  if (previous.meteredAt === undefined) return { ...previous, meteredAt: now }
+  const intervalMs = elapsedMs(previous.meteredAt, now)
+  if (intervalMs < METERING_INTERVAL_MS) return previous
+  const reading = state.upsNow[unit]?.heard
+  const lowestChargePercent = minOfDefined(previous.lowestChargePercent, reading?.chargePercent)
+  const lowestRuntimeMs = minOfDefined(previous.lowestRuntimeMs, reading?.runtimeMs)
   return {
-    ...before,
-    wattMs: before.wattMs + (heard?.watts ?? 0) * passedMs,
+    ...previous,
+    wattMs: previous.wattMs + (reading?.watts ?? 0) * intervalMs,
     meteredAt: now,
     lowestChargePercent,
     lowestRuntimeMs,
   }
 }
 
-function lowest(a: number | undefined, b: number | undefined): number | undefined {
+function minOfDefined(a: number | undefined, b: number | undefined): number | undefined {
   if (a === undefined || b === undefined) return a ?? b
   return Math.min(a, b)
 }

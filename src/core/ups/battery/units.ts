@@ -1,9 +1,9 @@
 import type { EventCode } from '../../codes.ts'
-import { durationText } from '../../phrase.ts'
-import { reportsOutputOff, statusReadingOf, upsPolicyOf, whyUpsNoLongerBlocks } from '../../queries/supply.ts'
+import { formatDurationText } from '../../format.ts'
+import { findUpsUnitPolicy, getStatusReading, getUpsUnblockReason, reportsOutputOff } from '../../queries/supply.ts'
 import type { Draft } from '../../state/draft.ts'
 import type { LiveUpsState, StoredUpsState, UpsPowerSource } from '../../state/features/ups.ts'
-import type { UpsReading } from '../../state/features/ups-site.ts'
+import type { UpsReading } from '../../state/features/ups-observation.ts'
 import type { UpsPolicy, UpsUnitPolicy } from '../../state/ups-policy.ts'
 import { elapsedMs } from '../../time.ts'
 import { type InterpretedReading, interpretReading } from './interpret.ts'
@@ -20,30 +20,31 @@ export function recordUpsReadings(draft: Draft, readings: readonly UpsReading[])
   const { ups } = draft.state.policy
   if (ups === undefined) return
   for (const reading of readings) {
-    if (upsPolicyOf(ups, reading.ups) === undefined) continue
-    const before = draft.state.upsNow[reading.ups]
+    if (findUpsUnitPolicy(ups, reading.ups) === undefined) continue
+    const previous = draft.state.upsNow[reading.ups]
     const row = draft.state.upsUnits[reading.ups]
-    const meaning = reading.hearing === 'heard' ? interpretReading(reading, row, before) : undefined
-    if (meaning !== undefined) recordStatus(draft, meaning, row)
-    draft.put('upsNow', reading.ups, nextLiveUpsState(reading, meaning, before))
+    const interpreted = reading.hearing === 'heard' ? interpretReading(reading, row, previous) : undefined
+    if (interpreted !== undefined) recordStatus(draft, interpreted, row)
+    draft.put('upsNow', reading.ups, nextLiveUpsState(reading, interpreted, previous))
   }
 }
 
 function nextLiveUpsState(
   raw: UpsReading,
-  meaning: InterpretedReading | undefined,
-  before: LiveUpsState | undefined,
+  interpreted: InterpretedReading | undefined,
+  previous: LiveUpsState | undefined,
 ): LiveUpsState {
-  const isHeard = meaning?.supply !== undefined
-  const reading = meaning === undefined || isHeard ? (meaning?.reading ?? raw) : markUnclear(meaning.reading)
-  const heard = isHeard ? reading : before?.heard
+  const hasUsableStatus = interpreted?.supply !== undefined
+  const reading =
+    interpreted === undefined || hasUsableStatus ? (interpreted?.reading ?? raw) : markUnclear(interpreted.reading)
+  const heard = hasUsableStatus ? reading : previous?.heard
   return {
     unit: raw.ups,
     reading,
     heard,
-    ...(isHeard ? {} : { silentSince: before?.silentSince ?? raw.at }),
-    discharging: meaning?.discharging,
-    told: before?.told ?? [],
+    ...(hasUsableStatus ? {} : { silentSince: previous?.silentSince ?? raw.at }),
+    discharging: interpreted?.discharging,
+    told: previous?.told ?? [],
   }
 }
 
@@ -56,50 +57,51 @@ function markUnclear(reading: UpsReading): UpsReading {
 function recordStatus(
   draft: Draft,
   { reading, supply, tells }: InterpretedReading,
-  before: StoredUpsState | undefined,
+  previous: StoredUpsState | undefined,
 ): void {
   const isLow = reading.status.includes('LB')
-  const fsd = classifyFsd(draft, reading, before, supply)
-  if (supply === undefined && before === undefined && fsd === 'none') return
-  const isSame = before !== undefined && (supply === undefined || before.supply === supply)
+  const fsd = classifyFsd(draft, reading, previous, supply)
+  if (supply === undefined && previous === undefined && fsd === 'none') return
+  const isSameSource = previous !== undefined && (supply === undefined || previous.supply === supply)
   const row: StoredUpsState = {
     unit: reading.ups,
-    supply: supply ?? before?.supply ?? 'unknown',
-    since: isSame ? before.since : reading.at,
-    lastReplyAt: supply === undefined ? (before?.lastReplyAt ?? reading.at) : reading.at,
-    restoredAt: supply === 'mains' && wasInterrupted(draft, before) ? reading.at : before?.restoredAt,
-    low: supply === undefined ? before?.supply === 'battery' && (before.low || isLow) : supply === 'battery' && isLow,
+    supply: supply ?? previous?.supply ?? 'unknown',
+    since: isSameSource ? previous.since : reading.at,
+    lastReplyAt: supply === undefined ? (previous?.lastReplyAt ?? reading.at) : reading.at,
+    restoredAt: supply === 'mains' && mayHaveLostPower(draft, previous) ? reading.at : previous?.restoredAt,
+    low:
+      supply === undefined ? previous?.supply === 'battery' && (previous.low || isLow) : supply === 'battery' && isLow,
     fsd,
-    ...chargeAndRuntimeOf(supply === undefined ? before : reading),
+    ...pickChargeAndRuntime(supply === undefined ? previous : reading),
     ...(tells.length === 0 ? {} : { tells }),
   }
-  reportUpsChanges(draft, row, before, reading)
-  if (before === undefined || needsPersisting(row, before)) draft.put('upsUnits', row.unit, row)
+  reportUpsChanges(draft, row, previous, reading)
+  if (previous === undefined || needsPersisting(row, previous)) draft.put('upsUnits', row.unit, row)
 }
 
 /**
  * Reports whether the hosts may have lost power. A UPS with a worn battery cuts its output immediately, possibly before
  * upsd reports anything.
  */
-function wasInterrupted({ state }: Draft, before: StoredUpsState | undefined): boolean {
-  if (before === undefined) return false
-  const reported = state.upsNow[before.unit]?.told ?? []
-  return before.supply !== 'mains' || reported.includes('silent') || reported.includes('off')
+function mayHaveLostPower({ state }: Draft, previous: StoredUpsState | undefined): boolean {
+  if (previous === undefined) return false
+  const reportedProblems = state.upsNow[previous.unit]?.told ?? []
+  return previous.supply !== 'mains' || reportedProblems.includes('silent') || reportedProblems.includes('off')
 }
 
-function chargeAndRuntimeOf(from: Pick<StoredUpsState, 'chargePercent' | 'runtimeMs'> | undefined) {
-  const { chargePercent, runtimeMs } = from ?? {}
+function pickChargeAndRuntime(source: Pick<StoredUpsState, 'chargePercent' | 'runtimeMs'> | undefined) {
+  const { chargePercent, runtimeMs } = source ?? {}
   return {
     chargePercent,
     runtimeMs,
   }
 }
 
-function needsPersisting(row: StoredUpsState, before: StoredUpsState): boolean {
-  if (row.supply !== before.supply || row.low !== before.low || row.fsd !== before.fsd) return true
-  if (row.tells?.length !== before.tells?.length || row.restoredAt !== before.restoredAt) return true
-  const keptMs = row.supply === 'battery' ? PERSIST_ON_BATTERY_MS : PERSIST_ON_MAINS_MS
-  return elapsedMs(before.lastReplyAt, row.lastReplyAt) >= keptMs
+function needsPersisting(row: StoredUpsState, previous: StoredUpsState): boolean {
+  if (row.supply !== previous.supply || row.low !== previous.low || row.fsd !== previous.fsd) return true
+  if (row.tells?.length !== previous.tells?.length || row.restoredAt !== previous.restoredAt) return true
+  const maxAgeMs = row.supply === 'battery' ? PERSIST_ON_BATTERY_MS : PERSIST_ON_MAINS_MS
+  return elapsedMs(previous.lastReplyAt, row.lastReplyAt) >= maxAgeMs
 }
 
 /**
@@ -110,36 +112,39 @@ function needsPersisting(row: StoredUpsState, before: StoredUpsState): boolean {
 function classifyFsd(
   draft: Draft,
   reading: UpsReading,
-  before: StoredUpsState | undefined,
+  previous: StoredUpsState | undefined,
   supply: UpsPowerSource | undefined,
 ): StoredUpsState['fsd'] {
   if (!reading.status.includes('FSD')) return 'none'
-  if (before !== undefined && before.fsd !== 'none') return before.fsd
-  const last = draft.state.upsNow[reading.ups]?.heard
-  const seenToCome = last !== undefined && last.connection === reading.connection && !last.status.includes('FSD')
-  const onBatteryAllAlong = supply === 'battery' && before?.supply === 'battery'
-  return seenToCome || onBatteryAllAlong ? 'ordered' : 'latched'
+  if (previous !== undefined && previous.fsd !== 'none') return previous.fsd
+  const lastReading = draft.state.upsNow[reading.ups]?.heard
+  const wasSetWhileConnected =
+    lastReading !== undefined && lastReading.connection === reading.connection && !lastReading.status.includes('FSD')
+  const stayedOnBattery = supply === 'battery' && previous?.supply === 'battery'
+  return wasSetWhileConnected || stayedOnBattery ? 'ordered' : 'latched'
 }
 
 function reportUpsChanges(
   draft: Draft,
   row: StoredUpsState,
-  before: StoredUpsState | undefined,
+  previous: StoredUpsState | undefined,
   { status }: UpsReading,
 ): void {
   const { unit } = row
-  if (row.supply === 'battery' && before?.supply !== 'battery') {
-    draft.report('ups-on-battery', `UPS ${unit} is on battery${describeRemaining(row)}.`)
+  if (row.supply === 'battery' && previous?.supply !== 'battery') {
+    draft.report('ups-on-battery', `UPS ${unit} is on battery${describeRemainingBattery(row)}.`)
   }
-  if (row.supply === 'mains' && status.includes('OL') && before !== undefined && before.supply !== 'mains') {
-    const lasted =
-      before.supply === 'battery' ? ` after ${durationText(elapsedMs(before.since, row.lastReplyAt))} on battery` : ''
-    draft.report('ups-on-mains', `UPS ${unit} is back on mains power${lasted}.`)
+  if (row.supply === 'mains' && status.includes('OL') && previous !== undefined && previous.supply !== 'mains') {
+    const durationSuffix =
+      previous.supply === 'battery'
+        ? ` after ${formatDurationText(elapsedMs(previous.since, row.lastReplyAt))} on battery`
+        : ''
+    draft.report('ups-on-mains', `UPS ${unit} is back on mains power${durationSuffix}.`)
   }
-  if (row.low && before?.low !== true) {
-    draft.report('ups-low-battery', `The battery of UPS ${unit} is low${describeRemaining(row)}.`)
+  if (row.low && previous?.low !== true) {
+    draft.report('ups-low-battery', `The battery of UPS ${unit} is low${describeRemainingBattery(row)}.`)
   }
-  if (row.fsd === before?.fsd || row.fsd === 'none') return
+  if (row.fsd === previous?.fsd || row.fsd === 'none') return
   if (row.fsd === 'ordered') {
     draft.report('ups-forced-shutdown', `UPS ${unit} has signalled a forced shutdown (FSD): its power will be cut.`)
   } else {
@@ -150,10 +155,10 @@ function reportUpsChanges(
   }
 }
 
-function describeRemaining({ chargePercent, runtimeMs }: StoredUpsState): string {
+function describeRemainingBattery({ chargePercent, runtimeMs }: StoredUpsState): string {
   const parts = [
     ...(chargePercent === undefined ? [] : [`${Math.round(chargePercent)} % charge`]),
-    ...(runtimeMs === undefined ? [] : [`${durationText(runtimeMs)} of runtime left`]),
+    ...(runtimeMs === undefined ? [] : [`${formatDurationText(runtimeMs)} of runtime left`]),
   ]
   return parts.length === 0 ? '' : `: ${parts.join(', ')}`
 }
@@ -164,8 +169,8 @@ export type UpsProblem = Exclude<ReportedUpsProblem, 'silent' | 'not-awaited'>
 
 type UpsProblemDefinition = {
   readonly code: EventCode
-  readonly holds: (words: UpsReading) => boolean
-  readonly say: (words: UpsReading) => string
+  readonly holds: (reading: UpsReading) => boolean
+  readonly say: (reading: UpsReading) => string
 }
 
 /** The problems that a UPS can report about itself. Each has its own alert. */
@@ -204,60 +209,68 @@ export const UPS_PROBLEMS: Readonly<Record<UpsProblem, UpsProblemDefinition>> = 
 }
 
 /** Removes trailing punctuation from a driver's text, so that it can be embedded in a message. */
-function trimPunctuation(words: string): string {
-  return words.replace(/[.!\s]+$/, '')
+function trimPunctuation(text: string): string {
+  return text.replace(/[.!\s]+$/, '')
 }
 
 /** Reports each problem of a UPS once, and reports when a UPS responds again. */
 export function reportUpsProblems(draft: Draft, policy: UpsPolicy): void {
   for (const unit of policy.units) {
-    const now = draft.state.upsNow[unit.name]
-    if (now === undefined) continue
-    const reported = [...trackUpsResponsiveness(draft, unit, now), ...reportStatusProblems(draft, now)]
-    if (reported.length !== now.told.length || reported.some((one) => !now.told.includes(one))) {
-      draft.put('upsNow', unit.name, { ...now, told: reported })
+    const liveState = draft.state.upsNow[unit.name]
+    if (liveState === undefined) continue
+    const reportedProblems = [
+      ...trackUpsResponsiveness(draft, unit, liveState),
+      ...reportStatusProblems(draft, liveState),
+    ]
+    if (
+      reportedProblems.length !== liveState.told.length ||
+      reportedProblems.some((problem) => !liveState.told.includes(problem))
+    ) {
+      draft.put('upsNow', unit.name, { ...liveState, told: reportedProblems })
     }
   }
 }
 
-function trackUpsResponsiveness(draft: Draft, unit: UpsUnitPolicy, now: LiveUpsState): ReportedUpsProblem[] {
-  const { silentSince, told: reported, reading } = now
+function trackUpsResponsiveness(draft: Draft, unit: UpsUnitPolicy, liveState: LiveUpsState): ReportedUpsProblem[] {
+  const { silentSince, told: reportedProblems, reading } = liveState
   // A UPS that reports `OFF` is not reported as unresponsive, because a separate event covers that status.
-  if (silentSince === undefined || reportsOutputOff(now)) {
-    if (reported.includes('silent')) draft.report('ups-heard', `UPS ${unit.name} is responding again.`)
+  if (silentSince === undefined || reportsOutputOff(liveState)) {
+    if (reportedProblems.includes('silent')) draft.report('ups-heard', `UPS ${unit.name} is responding again.`)
     return []
   }
-  const leftMs = unit.deadMs - elapsedMs(silentSince, draft.now)
-  if (leftMs > 0 && !reported.includes('silent')) {
-    draft.wakeIn(leftMs)
+  const remainingMs = unit.deadMs - elapsedMs(silentSince, draft.now)
+  if (remainingMs > 0 && !reportedProblems.includes('silent')) {
+    draft.scheduleWakeIn(remainingMs)
     return []
   }
-  if (!reported.includes('silent')) {
+  if (!reportedProblems.includes('silent')) {
     const row = draft.state.upsUnits[unit.name]
-    const counts =
+    const batteryNote =
       row?.supply === 'battery' ? ' It was last seen on battery and is assumed to still be on battery.' : ''
-    const why = reading.sentence ?? `Last result: ${reading.hearing}.`
+    const reason = reading.sentence ?? `Last result: ${reading.hearing}.`
     draft.report(
       'ups-silent',
-      `UPS ${unit.name} has not reported a usable status for ${durationText(unit.deadMs)}. ${why}${counts}`,
+      `UPS ${unit.name} has not reported a usable status for ${formatDurationText(unit.deadMs)}. ${reason}${batteryNote}`,
     )
   }
-  const rests = whyUpsNoLongerBlocks(draft.state, unit, draft.now)
-  if (rests === undefined) return ['silent']
-  if (!reported.includes('not-awaited')) {
-    const why = `its battery must be empty by now, and ${rests}`
-    draft.report('ups-not-awaited', `Host recovery is no longer waiting for UPS ${unit.name}: ${why}.`)
+  const unblockReason = getUpsUnblockReason(draft.state, unit, draft.now)
+  if (unblockReason === undefined) return ['silent']
+  if (!reportedProblems.includes('not-awaited')) {
+    const reason = `its battery must be empty by now, and ${unblockReason}`
+    draft.report('ups-not-awaited', `Host recovery is no longer waiting for UPS ${unit.name}: ${reason}.`)
   }
   return ['silent', 'not-awaited']
 }
 
-function reportStatusProblems(draft: Draft, now: LiveUpsState): ReportedUpsProblem[] {
-  const words = statusReadingOf(now) ?? now.heard
-  if (words === undefined) return []
-  const holding = (Object.keys(UPS_PROBLEMS) as UpsProblem[]).filter((trouble) => UPS_PROBLEMS[trouble].holds(words))
-  for (const trouble of holding) {
-    const { code, say } = UPS_PROBLEMS[trouble]
-    if (!now.told.includes(trouble)) draft.report(code, `UPS ${now.unit} ${say(words)}.`)
+function reportStatusProblems(draft: Draft, liveState: LiveUpsState): ReportedUpsProblem[] {
+  const reading = getStatusReading(liveState) ?? liveState.heard
+  if (reading === undefined) return []
+  const activeProblems = (Object.keys(UPS_PROBLEMS) as UpsProblem[]).filter((problem) =>
+    UPS_PROBLEMS[problem].holds(reading),
+  )
+  for (const problem of activeProblems) {
+    const { code, say } = UPS_PROBLEMS[problem]
+    if (!liveState.told.includes(problem)) draft.report(code, `UPS ${liveState.unit} ${say(reading)}.`)
   }
-  return holding
+  return activeProblems
 }

@@ -1,9 +1,9 @@
-import { asClause, guestTitle } from '../../phrase.ts'
-import { cachedPerCollection } from '../../state/derived.ts'
+import { asClause, guestTitle } from '../../format.ts'
 import type { GuestProgress } from '../../state/features/ups.ts'
-import type { PowerPlanCluster, PowerPlanGuest } from '../../state/features/ups-site.ts'
+import type { PowerPlanCluster, PowerPlanGuest } from '../../state/features/ups-observation.ts'
+import { memoizeByCollection } from '../../state/memoize.ts'
 import type { State } from '../../state/types.ts'
-import type { OutageEditor } from '../outage-edit.ts'
+import type { OutageEditor } from '../outage-editor.ts'
 
 /** Returns a guest's key in the record of a power failure, such as `main/qemu/100`. */
 export function guestKey({ cluster, guest }: Pick<GuestProgress, 'cluster' | 'guest'>): string {
@@ -11,10 +11,13 @@ export function guestKey({ cluster, guest }: Pick<GuestProgress, 'cluster' | 'gu
 }
 
 /** Adds the previously running guests to a report, because a cluster without quorum does not say which are running. */
-export function withLastRunning(site: PowerPlanCluster, { powerSites }: State): PowerPlanCluster {
-  const before = powerSites[site.cluster]
-  if (site.trusted || before === undefined) return site
-  return { ...site, lastRunning: before.trusted ? before.guests.filter(({ running }) => running) : before.lastRunning }
+export function withLastRunning(clusterStatus: PowerPlanCluster, { powerSites }: State): PowerPlanCluster {
+  const previous = powerSites[clusterStatus.cluster]
+  if (clusterStatus.trusted || previous === undefined) return clusterStatus
+  return {
+    ...clusterStatus,
+    lastRunning: previous.trusted ? previous.guests.filter(({ running }) => running) : previous.lastRunning,
+  }
 }
 
 type RunningGuest = { readonly cluster: string; readonly guest: PowerPlanGuest }
@@ -24,18 +27,18 @@ export function runningGuestsOfHost(state: State, host: string): readonly Runnin
 }
 
 /** Indexes the running guests by host. */
-const runningGuestsByHost = cachedPerCollection(
-  (sites: State['powerSites']): ReadonlyMap<string, readonly RunningGuest[]> => {
+const runningGuestsByHost = memoizeByCollection(
+  (clusters: State['powerSites']): ReadonlyMap<string, readonly RunningGuest[]> => {
     const found = new Map<string, RunningGuest[]>()
-    for (const { cluster, nodes, guests } of Object.values(sites)) {
-      const onNode = Map.groupBy(
+    for (const { cluster, nodes, guests } of Object.values(clusters)) {
+      const guestsByNode = Map.groupBy(
         guests.filter(({ running }) => running === true),
         ({ node }) => node,
       )
       for (const { host, node } of nodes) {
         if (host === undefined) continue
-        const here = (onNode.get(node) ?? []).map((guest) => ({ cluster, guest }))
-        found.set(host, [...(found.get(host) ?? []), ...here])
+        const nodeGuests = (guestsByNode.get(node) ?? []).map((guest) => ({ cluster, guest }))
+        found.set(host, [...(found.get(host) ?? []), ...nodeGuests])
       }
     }
     return found
@@ -64,17 +67,17 @@ export function groupByShutdownOrder<G extends { readonly order?: number }>(
  * other guests do not wait for the retries, so that no battery time is spent waiting for a backup and healthy guests do
  * not stay down.
  */
-export function recordGuestBlocked(edit: OutageEditor, key: string, why: string): void {
-  const guest = edit.outage.guests[key]
+export function recordGuestBlocked(editor: OutageEditor, key: string, reason: string): void {
+  const guest = editor.outage.guests[key]
   if (guest === undefined) return
   const isStop = guest.step === 'to-stop' || guest.step === 'stopping'
   const heldUp = isStop ? 'stop' : 'start'
   if (guest.heldUp === heldUp) return
-  edit.setGuest(key, { ...guest, heldUp })
-  const what = `${guestTitle(guest.name, guest.guest)} on ${guest.node} cannot be ${isStop ? 'shut down' : 'started'} now`
-  edit.report(
+  editor.setGuest(key, { ...guest, heldUp })
+  const summary = `${guestTitle(guest.name, guest.guest)} on ${guest.node} cannot be ${isStop ? 'shut down' : 'started'} now`
+  editor.report(
     'power-guest-held-up',
-    `${what}: ${asClause(why)}. The watchdog will retry, and is continuing with the other guests.`,
+    `${summary}: ${asClause(reason)}. The watchdog will retry, and is continuing with the other guests.`,
   )
 }
 

@@ -1,25 +1,29 @@
 import type { HostProgress } from '../../state/features/ups.ts'
-import type { PowerPlanCluster } from '../../state/features/ups-site.ts'
-import type { OutageEditor } from '../outage-edit.ts'
+import type { PowerPlanCluster } from '../../state/features/ups-observation.ts'
+import type { OutageEditor } from '../outage-editor.ts'
 
 /** Reports whether the cluster would lose quorum without these hosts. Unknown vote counts are treated as a loss. */
-export function wouldLoseQuorumWithout(edit: OutageEditor, cluster: string, going: readonly HostProgress[]): boolean {
-  const site = edit.site(cluster)
-  if (site === undefined) return false
-  const after = votesWithout(
-    site,
-    going.map(({ node }) => node),
+export function wouldLoseQuorumWithout(
+  editor: OutageEditor,
+  cluster: string,
+  leavingHosts: readonly HostProgress[],
+): boolean {
+  const clusterStatus = editor.site(cluster)
+  if (clusterStatus === undefined) return false
+  const votes = countRemainingVotes(
+    clusterStatus,
+    leavingHosts.map(({ node }) => node),
   )
-  return after === undefined || after.left < after.needed
+  return votes === undefined || votes.left < votes.needed
 }
 
 /** Returns the votes left without these nodes. Offline nodes have no votes to lose, and a QDevice keeps its votes. */
-export function votesWithout(
+export function countRemainingVotes(
   { quorum, nodes }: PowerPlanCluster,
-  going: readonly string[],
+  leavingNodes: readonly string[],
 ): { readonly left: number; readonly needed: number } | undefined {
   if (quorum === undefined) return undefined
-  let lost = 0
-  for (const { node, online, votes } of nodes) if (online && going.includes(node)) lost += votes
-  return { left: quorum.present - lost, needed: quorum.needed }
+  let lostVotes = 0
+  for (const { node, online, votes } of nodes) if (online && leavingNodes.includes(node)) lostVotes += votes
+  return { left: quorum.present - lostVotes, needed: quorum.needed }
 }

@@ -1,14 +1,14 @@
-import { isInFlight, mayRetry, NO_ATTEMPT, sendPlanAction } from '../../actions/attempt.ts'
-import { decideSettingRelease, settingOwnersOf } from '../../actions/shared-settings.ts'
-import { LRM_IDLE_MS } from '../../node-watchdog/holding.ts'
-import { asClause, durationText, list } from '../../phrase.ts'
-import type { Attempt } from '../../state/features/cluster-actions.ts'
+import { INITIAL_ATTEMPT, isInFlight, mayRetry, sendPlanAction } from '../../actions/attempt.ts'
+import { decideSettingRelease, listSettingOwners } from '../../actions/shared-settings.ts'
+import { asClause, formatDurationText, formatList } from '../../format.ts'
+import { LRM_IDLE_MS } from '../../node-watchdog/lrm.ts'
+import type { ActionAttempt } from '../../state/features/cluster-actions.ts'
 import type { ClusterProgress } from '../../state/features/ups.ts'
-import type { PowerPlanCluster } from '../../state/features/ups-site.ts'
-import { feedsOf } from '../../state/initial.ts'
-import { type At, elapsedMs } from '../../time.ts'
-import { urgencyOf } from '../battery/runtime.ts'
-import type { OutageEditor } from '../outage-edit.ts'
+import type { PowerPlanCluster } from '../../state/features/ups-observation.ts'
+import { getClusterFeeds } from '../../state/initial.ts'
+import { elapsedMs, type Instant } from '../../time.ts'
+import { findShutdownUrgency } from '../battery/runtime.ts'
+import type { OutageEditor } from '../outage-editor.ts'
 import { HA_RELEASE_MS } from '../timing/budget.ts'
 
 const HA_ACTION_TIMEOUT_MS = 60_000
@@ -24,57 +24,64 @@ export type HaReleaseState = 'wait' | 'quiet' | 'holding' | 'refused'
  * Disarms HA before the first node of a cluster shuts down. Otherwise the remaining nodes would fence themselves on
  * losing quorum, and HA would move guests to nodes that are about to shut down.
  */
-export function releaseHaWatchdogs(edit: OutageEditor, name: string): HaReleaseState {
-  const site = edit.site(name)
-  if (isHaActiveAgain(edit.cluster(name), site)) {
-    edit.setCluster(name, { ha: 'armed', haSince: edit.now, haAttempt: NO_ATTEMPT, haFollowedAt: undefined })
+export function releaseHaWatchdogs(editor: OutageEditor, name: string): HaReleaseState {
+  const clusterStatus = editor.site(name)
+  if (isHaActiveAgain(editor.cluster(name), clusterStatus)) {
+    editor.setCluster(name, { ha: 'armed', haSince: editor.now, haAttempt: INITIAL_ATTEMPT, haFollowedAt: undefined })
   }
-  const cluster = edit.cluster(name)
+  const cluster = editor.cluster(name)
   if (cluster.ha === 'free' || cluster.ha === 'quiet') return 'quiet'
   if (cluster.ha === 'refused') return 'refused'
   if (cluster.haSince === undefined || cluster.ha === 'rearmed' || cluster.ha === 'arming') {
     // An arm command that is still in flight could take effect after the disarm command.
-    if (isInFlight(edit.draft, cluster.haAttempt)) return 'wait'
-    edit.setCluster(name, { ha: 'armed', haSince: edit.now, haAttempt: NO_ATTEMPT, haFollowedAt: undefined })
-    return releaseHaWatchdogs(edit, name)
+    if (isInFlight(editor.draft, cluster.haAttempt)) return 'wait'
+    editor.setCluster(name, { ha: 'armed', haSince: editor.now, haAttempt: INITIAL_ATTEMPT, haFollowedAt: undefined })
+    return releaseHaWatchdogs(editor, name)
   }
-  if (site === undefined) {
-    const isAsked = feedsOf(edit.state).peersConfigured.includes(name)
-    if (!isAsked && cluster.haMethod === undefined) return recordNothingToRelease(edit, name)
-    return isHaReleaseOverdue(edit, cluster.haSince)
-      ? recordReleaseFailed(edit, name, 'the HA status could not be fetched')
-      : waitForHaRelease(edit, cluster)
+  if (clusterStatus === undefined) {
+    const isClusterConfigured = getClusterFeeds(editor.state).peersConfigured.includes(name)
+    if (!isClusterConfigured && cluster.haMethod === undefined) return recordNothingToRelease(editor, name)
+    return isHaReleaseOverdue(editor, cluster.haSince)
+      ? recordReleaseFailed(editor, name, 'the HA status could not be fetched')
+      : waitForHaRelease(editor, cluster)
   }
   // A status that shows HA as inactive is trusted only if the plan has not changed HA before. If the plan has just
   // rearmed HA, the status may be outdated, so HA is disarmed again.
-  if (cluster.ha === 'armed' && site.ha.quiet && cluster.haMethod === undefined)
-    return recordNothingToRelease(edit, name)
-  if (cluster.ha === 'quieting' && site.ha.quiet && wasReadAfterRequest(cluster.haAttempt, site))
-    return recordHaReleased(edit, name)
-  if (cluster.haFollowedAt !== undefined) return awaitLrms(edit, cluster, cluster.haFollowedAt)
-  if (isHaReleaseOverdue(edit, cluster.haSince)) {
-    return recordReleaseFailed(edit, name, cluster.haAttempt.lastError ?? site.ha.busy ?? 'timed out')
+  if (cluster.ha === 'armed' && clusterStatus.ha.quiet && cluster.haMethod === undefined)
+    return recordNothingToRelease(editor, name)
+  if (cluster.ha === 'quieting' && clusterStatus.ha.quiet && wasReadAfterRequest(cluster.haAttempt, clusterStatus))
+    return recordHaReleased(editor, name)
+  if (cluster.haFollowedAt !== undefined) return waitForIdleLrms(editor, cluster, cluster.haFollowedAt)
+  if (isHaReleaseOverdue(editor, cluster.haSince)) {
+    return recordReleaseFailed(editor, name, cluster.haAttempt.lastError ?? clusterStatus.ha.busy ?? 'timed out')
   }
-  return requestHaRelease(edit, cluster, site)
+  return requestHaRelease(editor, cluster, clusterStatus)
 }
 
 /**
  * Reports whether HA is active although the plan recorded it as disarmed. Either the record was made too early, or HA
  * has been armed since.
  */
-function isHaActiveAgain({ ha, haSince }: ClusterProgress, site: PowerPlanCluster | undefined): boolean {
+function isHaActiveAgain({ ha, haSince }: ClusterProgress, clusterStatus: PowerPlanCluster | undefined): boolean {
   if (ha !== 'free' && ha !== 'quiet') return false
-  return site?.trusted === true && !site.ha.quiet && haSince !== undefined && elapsedMs(haSince, site.at) > 0
+  return (
+    clusterStatus?.trusted === true &&
+    !clusterStatus.ha.quiet &&
+    haSince !== undefined &&
+    elapsedMs(haSince, clusterStatus.at) > 0
+  )
 }
 
 /**
  * Reports whether the wait for HA is over. The wait is shorter in an urgent shutdown, because HA need not be disarmed
  * if all nodes shut down together.
  */
-function isHaReleaseOverdue(edit: OutageEditor, since: At): boolean {
-  const { state, policy, outage, now } = edit
-  const isInHurry = edit.hosts().some(({ hostPlan }) => urgencyOf(state, policy, outage, hostPlan, now) !== undefined)
-  const limitMs = isInHurry ? Math.min(policy.haDeadlineMs, HA_RELEASE_MS) : policy.haDeadlineMs
+function isHaReleaseOverdue(editor: OutageEditor, since: Instant): boolean {
+  const { state, policy, outage, now } = editor
+  const isUrgent = editor
+    .hosts()
+    .some(({ hostPlan }) => findShutdownUrgency(state, policy, outage, hostPlan, now) !== undefined)
+  const limitMs = isUrgent ? Math.min(policy.haDeadlineMs, HA_RELEASE_MS) : policy.haDeadlineMs
   return elapsedMs(since, now) >= limitMs
 }
 
@@ -82,7 +89,7 @@ function isHaReleaseOverdue(edit: OutageEditor, since: At): boolean {
  * Reports whether the cluster status was read after the request was sent. Such a status shows the result even if the
  * response was lost.
  */
-function wasReadAfterRequest({ askedAt }: Attempt, { at, trusted }: PowerPlanCluster): boolean {
+function wasReadAfterRequest({ askedAt }: ActionAttempt, { at, trusted }: PowerPlanCluster): boolean {
   return trusted && (askedAt === undefined || elapsedMs(askedAt, at) > 0)
 }
 
@@ -90,83 +97,91 @@ function wasReadAfterRequest({ askedAt }: Attempt, { at, trusted }: PowerPlanClu
  * Waits for the LRMs to become idle and release their watchdogs, which cannot be sped up. An LRM that misses the
  * deadline is assumed to be busy with other work.
  */
-function awaitLrms(edit: OutageEditor, { cluster }: ClusterProgress, followedAt: At): HaReleaseState {
-  const leftMs = LRM_IDLE_MS + edit.policy.haDeadlineMs - elapsedMs(followedAt, edit.now)
-  if (leftMs <= 0)
+function waitForIdleLrms(editor: OutageEditor, { cluster }: ClusterProgress, ignoredAt: Instant): HaReleaseState {
+  const remainingMs = LRM_IDLE_MS + editor.policy.haDeadlineMs - elapsedMs(ignoredAt, editor.now)
+  if (remainingMs <= 0)
     return recordReleaseFailed(
-      edit,
+      editor,
       cluster,
-      `${watchdogHolders(edit, cluster)} did not release the HA watchdog in time`,
+      `${watchdogHolders(editor, cluster)} did not release the HA watchdog in time`,
     )
-  edit.draft.wakeIn(leftMs)
+  editor.draft.scheduleWakeIn(remainingMs)
   return 'holding'
 }
 
-function watchdogHolders(edit: OutageEditor, cluster: string): string {
-  const holding = edit.site(cluster)?.ha.holding ?? []
-  return holding.length === 0 ? 'the LRMs' : list(holding)
+function watchdogHolders(editor: OutageEditor, cluster: string): string {
+  const holders = editor.site(cluster)?.ha.holding ?? []
+  return holders.length === 0 ? 'the LRMs' : formatList(holders)
 }
 
-function requestHaRelease(edit: OutageEditor, cluster: ClusterProgress, site: PowerPlanCluster): HaReleaseState {
-  const { ha } = site
+function requestHaRelease(
+  editor: OutageEditor,
+  cluster: ClusterProgress,
+  clusterStatus: PowerPlanCluster,
+): HaReleaseState {
+  const { ha } = clusterStatus
   const name = cluster.cluster
-  if (ha.way === 'none') return recordReleaseFailed(edit, name, ha.why ?? 'no method is available')
+  if (ha.way === 'none') return recordReleaseFailed(editor, name, ha.why ?? 'no method is available')
   const isBusy = ha.busy !== undefined && cluster.ha === 'armed'
-  if (isBusy || !mayRetry(edit.draft, cluster.haAttempt)) return waitForHaRelease(edit, cluster)
+  if (isBusy || !mayRetry(editor.draft, cluster.haAttempt)) return waitForHaRelease(editor, cluster)
   // The HA resources are recorded before they are changed, so that they can be restored.
   const services = cluster.haMethod === undefined ? ha.services : cluster.haServices
   // Services that were set to `ignored` must be restored one by one, even if HA has left `freeze` mode since.
   const way = cluster.haMethod === 'ignore' ? 'ignore' : ha.way
   if (way === 'ignore' && services.length === 0) {
-    recordServicesIgnored(edit, name)
-    return releaseHaWatchdogs(edit, name)
+    recordServicesIgnored(editor, name)
+    return releaseHaWatchdogs(editor, name)
   }
   const haAttempt = sendPlanAction(
-    edit.draft,
+    editor.draft,
     cluster.haAttempt,
     { do: 'quiet-ha', cluster: name, method: way, services },
     HA_ACTION_TIMEOUT_MS,
   )
-  edit.setCluster(name, { ha: 'quieting', haMethod: way, haServices: services, haAttempt })
-  return waitForHaRelease(edit, cluster)
+  editor.setCluster(name, { ha: 'quieting', haMethod: way, haServices: services, haAttempt })
+  return waitForHaRelease(editor, cluster)
 }
 
-function waitForHaRelease(edit: OutageEditor, { haSince }: ClusterProgress): 'wait' {
-  const leftMs = edit.policy.haDeadlineMs - (haSince === undefined ? 0 : elapsedMs(haSince, edit.now))
-  edit.draft.wakeIn(Math.max(0, leftMs))
+function waitForHaRelease(editor: OutageEditor, { haSince }: ClusterProgress): 'wait' {
+  const remainingMs = editor.policy.haDeadlineMs - (haSince === undefined ? 0 : elapsedMs(haSince, editor.now))
+  editor.draft.scheduleWakeIn(Math.max(0, remainingMs))
   return 'wait'
 }
 
-function recordNothingToRelease(edit: OutageEditor, name: string): 'quiet' {
-  edit.setCluster(name, { ha: 'free', haSince: edit.now })
+function recordNothingToRelease(editor: OutageEditor, name: string): 'quiet' {
+  editor.setCluster(name, { ha: 'free', haSince: editor.now })
   return 'quiet'
 }
 
-function recordReleaseFailed(edit: OutageEditor, name: string, why: string): 'refused' {
-  const { haServices, haSince } = edit.cluster(name)
-  edit.setCluster(name, { ha: 'refused' })
-  const what = haServices.length === 0 ? '' : ` (${list(haServices.map(({ sid }) => sid))})`
-  const within = haSince === undefined ? '' : ` within ${durationText(elapsedMs(haSince, edit.now))}`
-  edit.report(
+function recordReleaseFailed(editor: OutageEditor, name: string, reason: string): 'refused' {
+  const { haServices, haSince } = editor.cluster(name)
+  editor.setCluster(name, { ha: 'refused' })
+  const serviceList = haServices.length === 0 ? '' : ` (${formatList(haServices.map(({ sid }) => sid))})`
+  const durationSuffix = haSince === undefined ? '' : ` within ${formatDurationText(elapsedMs(haSince, editor.now))}`
+  editor.report(
     'power-ha-refused',
-    `HA in cluster ${name}${what} could not be disarmed${within}: ${asClause(why)}. Nodes will shut down all at once, unless the remaining nodes keep quorum.`,
+    `HA in cluster ${name}${serviceList} could not be disarmed${durationSuffix}: ${asClause(reason)}. Nodes will shut down all at once, unless the remaining nodes keep quorum.`,
   )
   return 'refused'
 }
 
 /** Records that HA now ignores its services, which is all that HA before pve-ha-manager 5.1.3 supports. */
-export function recordServicesIgnored(edit: OutageEditor, name: string): void {
-  edit.setCluster(name, { ha: 'quieting', haFollowedAt: edit.now, haAttempt: { ...NO_ATTEMPT, askedAt: edit.now } })
-  if (edit.site(name)?.ha.disarmed === true) return
-  edit.report(
+export function recordServicesIgnored(editor: OutageEditor, name: string): void {
+  editor.setCluster(name, {
+    ha: 'quieting',
+    haFollowedAt: editor.now,
+    haAttempt: { ...INITIAL_ATTEMPT, askedAt: editor.now },
+  })
+  if (editor.site(name)?.ha.disarmed === true) return
+  editor.report(
     'power-ha-letting-go',
-    `HA in cluster ${name} has stopped managing its resources, but ${watchdogHolders(edit, name)} will keep the HA watchdog active for up to ${durationText(LRM_IDLE_MS)} more. Until then, nodes will shut down all at once, unless the remaining nodes keep quorum.`,
+    `HA in cluster ${name} has stopped managing its resources, but ${watchdogHolders(editor, name)} will keep the HA watchdog active for up to ${formatDurationText(LRM_IDLE_MS)} more. Until then, nodes will shut down all at once, unless the remaining nodes keep quorum.`,
   )
 }
 
-export function recordHaReleased(edit: OutageEditor, name: string): 'quiet' {
-  edit.setCluster(name, { ha: 'quiet', haSince: edit.now, haAttempt: NO_ATTEMPT })
-  edit.report('power-ha-quiet', `HA in cluster ${name} has released the node watchdogs: no node will fence itself.`)
+export function recordHaReleased(editor: OutageEditor, name: string): 'quiet' {
+  editor.setCluster(name, { ha: 'quiet', haSince: editor.now, haAttempt: INITIAL_ATTEMPT })
+  editor.report('power-ha-quiet', `HA in cluster ${name} has released the node watchdogs: no node will fence itself.`)
   return 'quiet'
 }
 
@@ -178,36 +193,40 @@ export function mustRearmHa({ ha, haMethod }: ClusterProgress): boolean {
 /**
  * Arms HA again after a power failure, and reports whether that is complete. It needs a status from a node with quorum.
  */
-export function armHa(edit: OutageEditor, name: string): boolean {
-  const cluster = edit.cluster(name)
+export function armHa(editor: OutageEditor, name: string): boolean {
+  const cluster = editor.cluster(name)
   // Any disarm attempt may have taken effect, regardless of its result.
   if (!mustRearmHa(cluster) || cluster.haMethod === undefined) return true
-  const site = edit.site(name)
-  if (site?.trusted !== true) return false
-  const next = decideSettingRelease(
-    cluster.haMethod === 'disarm' ? settingOwnersOf(edit.state, name, 'ha-disarmed', 'ups') : [],
+  const clusterStatus = editor.site(name)
+  if (clusterStatus?.trusted !== true) return false
+  const decision = decideSettingRelease(
+    cluster.haMethod === 'disarm' ? listSettingOwners(editor.state, name, 'ha-disarmed', 'ups') : [],
   )
-  if (next.do === 'wait' || isStartingGuestsWhileHaFrozen(edit, cluster, site)) return false
-  if (next.do === 'leave') {
-    edit.setCluster(name, { ha: 'rearmed', haAttempt: NO_ATTEMPT })
-    edit.report(
+  if (decision.do === 'wait' || isStartingGuestsWhileHaFrozen(editor, cluster, clusterStatus)) return false
+  if (decision.do === 'leave') {
+    editor.setCluster(name, { ha: 'rearmed', haAttempt: INITIAL_ATTEMPT })
+    editor.report(
       'power-ha-left',
-      `HA in cluster ${name} will stay disarmed for ${next.reason}, and will be armed again afterwards.`,
+      `HA in cluster ${name} will stay disarmed for ${decision.reason}, and will be armed again afterwards.`,
     )
     return true
   }
-  if (cluster.ha === 'arming' && isHaRestored(cluster, site) && wasReadAfterRequest(cluster.haAttempt, site))
-    return recordHaArmed(edit, name)
-  if (!mayRetry(edit.draft, cluster.haAttempt)) return false
-  const before = cluster.ha === 'arming' ? cluster.haAttempt : NO_ATTEMPT
+  if (
+    cluster.ha === 'arming' &&
+    isHaRestored(cluster, clusterStatus) &&
+    wasReadAfterRequest(cluster.haAttempt, clusterStatus)
+  )
+    return recordHaArmed(editor, name)
+  if (!mayRetry(editor.draft, cluster.haAttempt)) return false
+  const previousAttempt = cluster.ha === 'arming' ? cluster.haAttempt : INITIAL_ATTEMPT
   const { haMethod, haServices: services } = cluster
   const haAttempt = sendPlanAction(
-    edit.draft,
-    before,
+    editor.draft,
+    previousAttempt,
     { do: 'arm-ha', cluster: name, method: haMethod, services },
     HA_ACTION_TIMEOUT_MS,
   )
-  edit.setCluster(name, { ha: 'arming', haAttempt })
+  editor.setCluster(name, { ha: 'arming', haAttempt })
   return false
 }
 
@@ -215,9 +234,9 @@ export function armHa(edit: OutageEditor, name: string): boolean {
 function isStartingGuestsWhileHaFrozen(
   { outage }: OutageEditor,
   { cluster, ha, haMethod }: ClusterProgress,
-  site: PowerPlanCluster,
+  clusterStatus: PowerPlanCluster,
 ): boolean {
-  if (haMethod !== 'ignore' || ha === 'arming' || site.ha.disarmed !== true) return false
+  if (haMethod !== 'ignore' || ha === 'arming' || clusterStatus.ha.disarmed !== true) return false
   return Object.values(outage.guests).some(
     (guest) => guest.cluster === cluster && guest.step !== 'running' && guest.step !== 'given-up',
   )
@@ -229,11 +248,11 @@ function isStartingGuestsWhileHaFrozen(
  */
 function isHaRestored({ haMethod, haServices }: ClusterProgress, { ha }: PowerPlanCluster): boolean {
   if (haMethod === 'disarm') return ha.disarmed !== true
-  return haServices.every(({ sid }) => ha.services.some((each) => each.sid === sid))
+  return haServices.every(({ sid }) => ha.services.some((service) => service.sid === sid))
 }
 
-export function recordHaArmed(edit: OutageEditor, name: string): true {
-  edit.setCluster(name, { ha: 'rearmed', haAttempt: NO_ATTEMPT, haFollowedAt: undefined })
-  edit.report('power-ha-armed', `HA in cluster ${name} is armed again.`)
+export function recordHaArmed(editor: OutageEditor, name: string): true {
+  editor.setCluster(name, { ha: 'rearmed', haAttempt: INITIAL_ATTEMPT, haFollowedAt: undefined })
+  editor.report('power-ha-armed', `HA in cluster ${name} is armed again.`)
   return true
 }

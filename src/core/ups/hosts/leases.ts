@@ -1,33 +1,39 @@
-import { holdLease } from '../../power/lease.ts'
+import { acquireOrRenewLease } from '../../power/lease.ts'
 import { isIdle } from '../../queries/plan-progress.ts'
 import type { Draft } from '../../state/draft.ts'
-import type { PowerRequest, Purpose } from '../../state/features/power.ts'
+import type { PowerRequest, RequestPurpose } from '../../state/features/power.ts'
 import type { State } from '../../state/types.ts'
-import type { OutageEditor } from '../outage-edit.ts'
+import type { OutageEditor } from '../outage-editor.ts'
 
-const BLOCKED_PURPOSES: readonly Purpose[] = ['recovery', 'update', 'maintenance']
+const BLOCKED_PURPOSES: readonly RequestPurpose[] = ['recovery', 'update', 'maintenance']
 
 /** Renews the leases that keep recovery, updates and maintenance from acting on the hosts that the plan controls. */
-export function renewLeases(edit: OutageEditor): void {
-  const { draft, outage } = edit
+export function renewLeases(editor: OutageEditor): void {
+  const { draft, outage } = editor
   if (outage.dryRun || outage.phase === 'over') return
-  const leases = leasesOf(draft.state)
-  for (const host of edit.hosts()) {
+  const leases = listUpsLeases(draft.state)
+  for (const host of editor.hosts()) {
     const lease = leases.find(({ target }) => target === host.host)
-    const isWanted = outage.phase === 'on-battery' || !isIdle(host)
-    if (!isWanted) {
+    const needsLease = outage.phase === 'on-battery' || !isIdle(host)
+    if (!needsLease) {
       if (lease !== undefined) draft.put('requests', lease.id, undefined)
       continue
     }
     const reason = 'a power failure is in progress'
-    holdLease(draft, lease, { target: host.host, purpose: 'ups', by: 'ups', reason, blocks: BLOCKED_PURPOSES })
+    acquireOrRenewLease(draft, lease, {
+      target: host.host,
+      purpose: 'ups',
+      by: 'ups',
+      reason,
+      blocks: BLOCKED_PURPOSES,
+    })
   }
 }
 
 export function endLeases(draft: Draft): void {
-  for (const { id } of leasesOf(draft.state)) draft.put('requests', id, undefined)
+  for (const { id } of listUpsLeases(draft.state)) draft.put('requests', id, undefined)
 }
 
-export function leasesOf(state: State): readonly PowerRequest[] {
+export function listUpsLeases(state: State): readonly PowerRequest[] {
   return Object.values(state.requests).filter(({ purpose, goal }) => purpose === 'ups' && goal === 'hands-off')
 }

@@ -1,16 +1,16 @@
 import { expect, it } from 'vitest'
-import { collectGarbage } from '../../../../bench/collect.ts'
+import { collectGarbage } from '../../../../bench/gc.ts'
 import type { NightOptions } from '../../../../test/sim/power/power-night.ts'
 import { haTwo, MINUTE, night } from '../../../../test/sim/power/story.ts'
-import { LRM_IDLE_MS } from '../../node-watchdog/holding.ts'
+import { LRM_IDLE_MS } from '../../node-watchdog/lrm.ts'
 import { Draft } from '../../state/draft.ts'
 import type { UpsPolicy } from '../../state/ups-policy.ts'
-import { batteryBudgetOf, shutdownEstimateOf } from './budget.ts'
-import { nodeDurationKey, recordDuration } from './learned.ts'
+import { computeBatteryBudget, estimateHostShutdown } from './budget.ts'
+import { nodeDurationKey, recordDuration } from './measured-durations.ts'
 
 const needMs = (batteryS: number, haMethod: 'disarm' | 'ignore', more: Partial<NightOptions> = {}) => {
   const { state, policy } = night({ world: { ...haTwo, batteryS, haMethod }, ...more })
-  return batteryBudgetOf(state, policy.ups as UpsPolicy, 'rack')?.needMs ?? 0
+  return computeBatteryBudget(state, policy.ups as UpsPolicy, 'rack')?.requiredMs ?? 0
 }
 
 it('an HA that can only ignore its services adds ten minutes if a stage has to wait for it', () => {
@@ -27,7 +27,7 @@ it('a battery that cannot cover the LRM wait is not too small, because the nodes
 it('estimates cached for one cluster report are freed when the next poll replaces it', async () => {
   const { state, policy } = night({ world: haTwo })
   const report = () =>
-    shutdownEstimateOf({ ...state, powerSites: { ...state.powerSites } }, policy.ups, policy.ups.hosts[0])
+    estimateHostShutdown({ ...state, powerSites: { ...state.powerSites } }, policy.ups, policy.ups.hosts[0])
   const first = new WeakRef(report())
   report()
   await new Promise(setImmediate)
@@ -41,7 +41,7 @@ it('a measured duration takes effect at once, even the second time in one decisi
   const draft = new Draft(state, state.roundNow.now.at)
   const after = (ms: number) => {
     recordDuration(draft, nodeDurationKey('pve1'), ms)
-    return shutdownEstimateOf(draft.state, policy.ups, policy.ups.hosts[0]).nodeMs
+    return estimateHostShutdown(draft.state, policy.ups, policy.ups.hosts[0]).nodeMs
   }
   expect(after(MINUTE)).toBeLessThan(after(2 * MINUTE))
 })

@@ -1,11 +1,11 @@
-import { LRM_IDLE_MS } from '../../node-watchdog/holding.ts'
-import { cachedPerCollection, memoized } from '../../state/derived.ts'
-import type { PowerPlanCluster, PowerPlanNode } from '../../state/features/ups-site.ts'
+import { LRM_IDLE_MS } from '../../node-watchdog/lrm.ts'
+import type { PowerPlanCluster, PowerPlanNode } from '../../state/features/ups-observation.ts'
+import { memoizeByCollection, memoizeByIdentity } from '../../state/memoize.ts'
 import type { State } from '../../state/types.ts'
 import type { StagePolicy, UpsHostPolicy, UpsPolicy } from '../../state/ups-policy.ts'
 import { groupByShutdownOrder, runningGuestsOfHost } from '../guests/progress.ts'
-import { votesWithout } from '../ha/quorum.ts'
-import { guestDurationKey, measuredMs, nodeDurationKey } from './learned.ts'
+import { countRemainingVotes } from '../ha/quorum.ts'
+import { guestDurationKey, measuredMs, nodeDurationKey } from './measured-durations.ts'
 
 /** The time allowed for disarming HA and setting the Ceph flag. */
 export const HA_RELEASE_MS = 30_000
@@ -15,7 +15,7 @@ export type BatteryBudget = {
    * The time needed to run all stages on this UPS. If HA cannot be disarmed, it includes ten minutes for the LRMs to
    * become idle, provided that the battery allows that; otherwise the stages run together.
    */
-  readonly needMs: number
+  readonly requiredMs: number
   /** The runtime that the UPS estimates at its current load. */
   readonly runtimeMs?: number
   /** The runtime left after the shutdown and the reserve. A negative value means that the battery is too small. */
@@ -26,24 +26,30 @@ export type BatteryBudget = {
  * Compares the runtime of a UPS with the time needed to shut down its hosts. Returns undefined if the plan shuts none
  * of them down.
  */
-export function batteryBudgetOf(state: State, policy: UpsPolicy, unit: string): BatteryBudget | undefined {
-  const fed = policy.hosts.filter(({ units }) => units.includes(unit))
-  let needMs = 0
+export function computeBatteryBudget(state: State, policy: UpsPolicy, unit: string): BatteryBudget | undefined {
+  const hostPlans = policy.hosts.filter(({ units }) => units.includes(unit))
+  let requiredMs = 0
   for (const { hosts } of policy.stages) {
-    needMs += stageDurationMs(
-      fed.filter(({ host }) => hosts.includes(host)).map((one) => shutdownEstimateOf(state, policy, one)),
+    requiredMs += stageDurationMs(
+      hostPlans
+        .filter(({ host }) => hosts.includes(host))
+        .map((hostPlan) => estimateHostShutdown(state, policy, hostPlan)),
     )
   }
-  if (needMs === 0) return undefined
-  needMs += HA_RELEASE_MS
+  if (requiredMs === 0) return undefined
+  requiredMs += HA_RELEASE_MS
   const runtimeMs = state.upsNow[unit]?.heard?.runtimeMs
-  const waitMs = Math.max(0, ...clustersOfHosts(state, fed).flatMap((site) => lrmWaitsByStage(site, policy)))
-  if (runtimeMs === undefined || runtimeMs >= needMs + waitMs + policy.marginMs) needMs += waitMs
-  return runtimeMs === undefined ? { needMs } : { needMs, runtimeMs, marginMs: runtimeMs - needMs - policy.marginMs }
+  const waitMs = Math.max(0, ...findHostClusters(state, hostPlans).flatMap((site) => lrmWaitsByStage(site, policy)))
+  if (runtimeMs === undefined || runtimeMs >= requiredMs + waitMs + policy.marginMs) requiredMs += waitMs
+  return runtimeMs === undefined
+    ? { requiredMs }
+    : { requiredMs, runtimeMs, marginMs: runtimeMs - requiredMs - policy.marginMs }
 }
 
-function clustersOfHosts({ powerSites }: State, fed: readonly UpsHostPolicy[]): readonly PowerPlanCluster[] {
-  return Object.values(powerSites).filter(({ nodes }) => nodes.some(({ host }) => fed.some((one) => one.host === host)))
+function findHostClusters({ powerSites }: State, hostPlans: readonly UpsHostPolicy[]): readonly PowerPlanCluster[] {
+  return Object.values(powerSites).filter(({ nodes }) =>
+    nodes.some(({ host }) => hostPlans.some((hostPlan) => hostPlan.host === host)),
+  )
 }
 
 function lrmWaitsByStage(site: PowerPlanCluster, { stages }: UpsPolicy): readonly number[] {
@@ -54,16 +60,20 @@ function lrmWaitsByStage(site: PowerPlanCluster, { stages }: UpsPolicy): readonl
  * Returns how long a stage waits for the LRMs if HA can only ignore its services. The wait is needed only if the stage
  * leaves the remaining nodes without quorum.
  */
-export function lrmWaitMs(site: PowerPlanCluster | undefined, stages: readonly StagePolicy[], upTo: number): number {
+export function lrmWaitMs(
+  site: PowerPlanCluster | undefined,
+  stages: readonly StagePolicy[],
+  lastStageIndex: number,
+): number {
   if (site === undefined || site.ha.quiet || site.ha.way !== 'ignore') return 0
-  const hosts = stages.slice(0, upTo + 1).flatMap((stage) => stage.hosts)
-  const isGone = (node: PowerPlanNode) => node.host !== undefined && hosts.includes(node.host)
-  const isLeft = site.nodes.some((node) => node.online && !isGone(node))
-  const votes = votesWithout(
+  const hosts = stages.slice(0, lastStageIndex + 1).flatMap((stage) => stage.hosts)
+  const isShutDown = (node: PowerPlanNode) => node.host !== undefined && hosts.includes(node.host)
+  const hasRemainingNodes = site.nodes.some((node) => node.online && !isShutDown(node))
+  const votes = countRemainingVotes(
     site,
-    site.nodes.filter(isGone).map(({ node }) => node),
+    site.nodes.filter(isShutDown).map(({ node }) => node),
   )
-  return isLeft && (votes === undefined || votes.left < votes.needed) ? LRM_IDLE_MS : 0
+  return hasRemainingNodes && (votes === undefined || votes.left < votes.needed) ? LRM_IDLE_MS : 0
 }
 
 export type ShutdownEstimate = {
@@ -76,48 +86,52 @@ export type ShutdownEstimate = {
 }
 
 /** Returns how long it takes to shut down a host's guests, group by group, and then the host itself. */
-export function shutdownEstimateOf(state: State, policy: UpsPolicy, fed: UpsHostPolicy): ShutdownEstimate {
-  const known = estimateCache(state.powerSites)(measuredTimesCacheKey(state.learnedTimes))(policy)
-  const need = known.get(fed.host) ?? computeEstimate(state, policy, fed)
-  known.set(fed.host, need)
-  return need
+export function estimateHostShutdown(state: State, policy: UpsPolicy, hostPlan: UpsHostPolicy): ShutdownEstimate {
+  const cache = estimateCache(state.powerSites)(measuredTimesCacheKey(state.learnedTimes))(policy)
+  const estimate = cache.get(hostPlan.host) ?? computeEstimate(state, policy, hostPlan)
+  cache.set(hostPlan.host, estimate)
+  return estimate
 }
 
 /** The estimates are cached, because each host needs those of all hosts that share its UPS. */
-const estimateCache = cachedPerCollection((_sites: State['powerSites']) =>
-  memoized((_version: object) => memoized((_policy: UpsPolicy) => new Map<string, ShutdownEstimate>())),
+const estimateCache = memoizeByCollection((_sites: State['powerSites']) =>
+  memoizeByIdentity((_version: object) =>
+    memoizeByIdentity((_policy: UpsPolicy) => new Map<string, ShutdownEstimate>()),
+  ),
 )
 /** Returns a cache key that changes whenever the measured times do, even within one decision. */
-const measuredTimesCacheKey = cachedPerCollection((_learned: State['learnedTimes']) => ({}))
+const measuredTimesCacheKey = memoizeByCollection((_learned: State['learnedTimes']) => ({}))
 
-function computeEstimate(state: State, policy: UpsPolicy, fed: UpsHostPolicy): ShutdownEstimate {
-  const guests = runningGuestsOfHost(state, fed.host)
+function computeEstimate(state: State, policy: UpsPolicy, hostPlan: UpsHostPolicy): ShutdownEstimate {
+  const guests = runningGuestsOfHost(state, hostPlan.host)
   let learned = true
   let guestsMs = 0
   for (const group of groupByShutdownOrder(guests.map(({ guest }) => guest))) {
     const times = group.map(({ guest, downMs }) => {
-      const cluster = guests.find((each) => each.guest.guest === guest)?.cluster ?? ''
-      const took = measuredMs(state, guestDurationKey(cluster, guest))
-      if (took === undefined) learned = false
-      return took ?? downMs ?? policy.guestDownMs
+      const cluster = guests.find((entry) => entry.guest.guest === guest)?.cluster ?? ''
+      const measuredGuestMs = measuredMs(state, guestDurationKey(cluster, guest))
+      if (measuredGuestMs === undefined) learned = false
+      return measuredGuestMs ?? downMs ?? policy.guestDownMs
     })
     guestsMs += Math.max(...times)
   }
   // A locked guest does not delay the others, but gets its full timeout.
-  const locked = guests.filter(({ guest }) => guest.locked).map(({ guest }) => guest.downMs ?? policy.guestDownMs)
-  guestsMs = Math.max(guestsMs, ...locked)
-  const node = measuredMs(state, nodeDurationKey(fed.host))
-  if (node === undefined) learned = false
+  const lockedTimeoutsMs = guests
+    .filter(({ guest }) => guest.locked)
+    .map(({ guest }) => guest.downMs ?? policy.guestDownMs)
+  guestsMs = Math.max(guestsMs, ...lockedTimeoutsMs)
+  const measuredNodeMs = measuredMs(state, nodeDurationKey(hostPlan.host))
+  if (measuredNodeMs === undefined) learned = false
   return {
-    host: fed.host,
+    host: hostPlan.host,
     guests: guests.length,
     guestsMs: Math.min(guestsMs, policy.guestDeadlineMs),
-    nodeMs: node ?? policy.nodeDownMs,
+    nodeMs: measuredNodeMs ?? policy.nodeDownMs,
     learned,
   }
 }
 
 /** Returns the duration of one stage, whose hosts shut down in parallel. */
-export function stageDurationMs(needs: readonly ShutdownEstimate[]): number {
-  return Math.max(0, ...needs.map(({ guestsMs, nodeMs }) => guestsMs + nodeMs))
+export function stageDurationMs(estimates: readonly ShutdownEstimate[]): number {
+  return Math.max(0, ...estimates.map(({ guestsMs, nodeMs }) => guestsMs + nodeMs))
 }

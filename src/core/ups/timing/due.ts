@@ -1,10 +1,10 @@
-import { durationText } from '../../phrase.ts'
+import { formatDurationText } from '../../format.ts'
 import type { HostProgress, PowerOutage, StageProgress } from '../../state/features/ups.ts'
 import type { State } from '../../state/types.ts'
 import type { UpsPolicy } from '../../state/ups-policy.ts'
-import { type At, elapsedMs } from '../../time.ts'
-import { type Battery, batteryOf, urgencyOf } from '../battery/runtime.ts'
-import { HA_RELEASE_MS, lrmWaitMs, shutdownEstimateOf, stageDurationMs } from './budget.ts'
+import { elapsedMs, type Instant } from '../../time.ts'
+import { type BatteryStatus, computeHostBattery, findShutdownUrgency } from '../battery/runtime.ts'
+import { estimateHostShutdown, HA_RELEASE_MS, lrmWaitMs, stageDurationMs } from './budget.ts'
 
 /**
  * The minimum width of the range of battery runtimes in which a stage begins early to give HA time to release the
@@ -13,7 +13,7 @@ import { HA_RELEASE_MS, lrmWaitMs, shutdownEstimateOf, stageDurationMs } from '.
 const MIN_EARLY_START_WINDOW_MS = 2 * 60_000
 
 export type DueReason = {
-  readonly because: 'time' | 'charge' | 'runtime' | 'budget' | 'low-battery' | 'forced-shutdown'
+  readonly triggerCode: 'time' | 'charge' | 'runtime' | 'budget' | 'low-battery' | 'forced-shutdown'
   readonly sentence: string
 }
 
@@ -23,18 +23,18 @@ export type StageDueInput = {
   readonly policy: UpsPolicy
   readonly outage: PowerOutage
   readonly host: HostProgress
-  readonly now: At
+  readonly now: Instant
 }
 
 /** Returns why a stage is due for this host, or undefined if it is not due or the host is not on battery. */
-export function stageDueReason(question: StageDueInput, index: number): DueReason | undefined {
-  const { outage, host, policy, state, now } = question
+export function stageDueReason(input: StageDueInput, index: number): DueReason | undefined {
+  const { outage, host, policy, state, now } = input
   const stage = outage.stages[index]
-  const battery = batteryOf(state, policy, outage, host.hostPlan, now)
-  const hurry = urgencyOf(state, policy, outage, host.hostPlan, now)
-  if (hurry !== undefined) return hurry
+  const battery = computeHostBattery(state, policy, outage, host.hostPlan, now)
+  const urgency = findShutdownUrgency(state, policy, outage, host.hostPlan, now)
+  if (urgency !== undefined) return urgency
   if (stage === undefined || battery === undefined) return undefined
-  return dueByTrigger(stage, battery) ?? dueByBudget(question, index, battery)
+  return triggerDueReason(stage, battery) ?? budgetDueReason(input, index, battery)
 }
 
 /** Returns the time on battery after which a stage is due, or undefined if it has no time trigger. */
@@ -42,36 +42,39 @@ export function stageTriggerMs({ plan, postponedToMs }: StageProgress): number |
   return postponedToMs ?? plan.afterMs
 }
 
-function dueByTrigger(stage: StageProgress, battery: Battery): DueReason | undefined {
+function triggerDueReason(stage: StageProgress, battery: BatteryStatus): DueReason | undefined {
   const { plan } = stage
   const { onBatteryMs, chargePercent, runtimeMs } = battery
   if (onBatteryMs >= (stageTriggerMs(stage) ?? Number.POSITIVE_INFINITY)) {
-    return { because: 'time', sentence: `on battery for ${durationText(onBatteryMs)}` }
+    return { triggerCode: 'time', sentence: `on battery for ${formatDurationText(onBatteryMs)}` }
   }
   if (plan.chargeBelowPercent !== undefined && chargePercent !== undefined && chargePercent < plan.chargeBelowPercent) {
-    return { because: 'charge', sentence: `${Math.round(chargePercent)} % charge left` }
+    return { triggerCode: 'charge', sentence: `${Math.round(chargePercent)} % charge left` }
   }
   if (plan.runtimeBelowMs !== undefined && runtimeMs !== undefined && runtimeMs < plan.runtimeBelowMs) {
-    return { because: 'runtime', sentence: `${durationText(runtimeMs)} of runtime left` }
+    return { triggerCode: 'runtime', sentence: `${formatDurationText(runtimeMs)} of runtime left` }
   }
   return undefined
 }
 
 /** Makes a stage due if the remaining shutdown would otherwise not fit into the battery's runtime. */
-function dueByBudget(question: StageDueInput, index: number, { runtimeMs }: Battery): DueReason | undefined {
+function budgetDueReason(input: StageDueInput, index: number, { runtimeMs }: BatteryStatus): DueReason | undefined {
   if (runtimeMs === undefined) return undefined
-  const { marginMs } = question.policy
-  const needMs = remainingShutdownMs(question, index)
-  const waitMs = remainingLrmWaitMs(question, index)
+  const { marginMs } = input.policy
+  const needMs = remainingShutdownMs(input, index)
+  const waitMs = remainingLrmWaitMs(input, index)
   // A stage begins early to give HA time to release the watchdogs, but only if the battery lasts long enough for that.
   // Otherwise the nodes shut down together without waiting.
-  const isTimeToWait =
+  const isInEarlyStartWindow =
     runtimeMs >= needMs + waitMs && runtimeMs <= needMs + waitMs + Math.max(marginMs, MIN_EARLY_START_WINDOW_MS)
-  if (runtimeMs > needMs + marginMs && (waitMs === 0 || !isTimeToWait)) return undefined
-  const ha = waitMs === 0 || !isTimeToWait ? '' : `, HA takes ${durationText(waitMs)} to release the node watchdogs`
+  if (runtimeMs > needMs + marginMs && (waitMs === 0 || !isInEarlyStartWindow)) return undefined
+  const haClause =
+    waitMs === 0 || !isInEarlyStartWindow
+      ? ''
+      : `, HA takes ${formatDurationText(waitMs)} to release the node watchdogs`
   return {
-    because: 'budget',
-    sentence: `${durationText(runtimeMs)} of runtime left${ha}, and shutting everything down takes ${durationText(needMs)} plus a margin of ${durationText(marginMs)}`,
+    triggerCode: 'budget',
+    sentence: `${formatDurationText(runtimeMs)} of runtime left${haClause}, and shutting everything down takes ${formatDurationText(needMs)} plus a margin of ${formatDurationText(marginMs)}`,
   }
 }
 
@@ -79,23 +82,23 @@ function dueByBudget(question: StageDueInput, index: number, { runtimeMs }: Batt
  * Estimates when a stage will be due, for display only. Returns infinity if the UPS reports too little data for an
  * estimate, and undefined if the host is not on battery.
  */
-function dueInMs(question: StageDueInput, index: number): number | undefined {
-  if (stageDueReason(question, index) !== undefined) return 0
-  const { outage, host, policy, state, now } = question
+function msUntilStageDue(input: StageDueInput, index: number): number | undefined {
+  if (stageDueReason(input, index) !== undefined) return 0
+  const { outage, host, policy, state, now } = input
   const stage = outage.stages[index]
-  const battery = batteryOf(state, policy, outage, host.hostPlan, now)
+  const battery = computeHostBattery(state, policy, outage, host.hostPlan, now)
   if (stage === undefined || battery === undefined) return undefined
   const byTimeMs = (stageTriggerMs(stage) ?? Number.POSITIVE_INFINITY) - battery.onBatteryMs
-  return Math.min(byTimeMs, dueByBatteryInMs(question, index, battery))
+  return Math.min(byTimeMs, msUntilDueByBattery(input, index, battery))
 }
 
 /** Estimates when a stage will be due because of the charge, the runtime or the time that the shutdown needs. */
-function dueByBatteryInMs(question: StageDueInput, index: number, { chargePercent, runtimeMs }: Battery): number {
-  const { outage, policy } = question
+function msUntilDueByBattery(input: StageDueInput, index: number, { chargePercent, runtimeMs }: BatteryStatus): number {
+  const { outage, policy } = input
   const plan = outage.stages[index]?.plan
   if (plan === undefined || runtimeMs === undefined) return Number.POSITIVE_INFINITY
-  const needMs = remainingShutdownMs(question, index)
-  const waitMs = remainingLrmWaitMs(question, index)
+  const needMs = remainingShutdownMs(input, index)
+  const waitMs = remainingLrmWaitMs(input, index)
   const dueAtRuntimeMs = Math.max(
     plan.runtimeBelowMs ?? 0,
     chargePercent ? (runtimeMs * (plan.chargeBelowPercent ?? 0)) / chargePercent : 0,
@@ -111,59 +114,62 @@ function dueByBatteryInMs(question: StageDueInput, index: number, { chargePercen
  * Returns how long a stage can still be postponed, or 0 if the runtime is unknown. The shutdown must finish before the
  * UPS reports a low battery, because upsmon then forces a shutdown and cuts the power.
  */
-export function spareRuntimeMs(question: StageDueInput, index: number): number {
-  const { outage, host, policy, state, now } = question
-  const battery = batteryOf(state, policy, outage, host.hostPlan, now)
+export function spareRuntimeMs(input: StageDueInput, index: number): number {
+  const { outage, host, policy, state, now } = input
+  const battery = computeHostBattery(state, policy, outage, host.hostPlan, now)
   if (battery?.runtimeMs === undefined) return 0
   const { runtimeMs, chargePercent } = battery
-  const lowMs = host.hostPlan.units.map((unit) => {
+  const lowThresholdsMs = host.hostPlan.units.map((unit) => {
     const { lowRuntimeMs = 0, lowChargePercent = 0 } = state.upsNow[unit]?.heard ?? {}
     return Math.max(lowRuntimeMs, chargePercent ? (runtimeMs * lowChargePercent) / chargePercent : 0)
   })
-  const keptMs =
-    Math.max(...lowMs) + remainingShutdownMs(question, index) + remainingLrmWaitMs(question, index) + policy.marginMs
-  return Math.min(runtimeMs - keptMs, dueByBatteryInMs(question, index, battery))
+  const reservedMs =
+    Math.max(...lowThresholdsMs) +
+    remainingShutdownMs(input, index) +
+    remainingLrmWaitMs(input, index) +
+    policy.marginMs
+  return Math.min(runtimeMs - reservedMs, msUntilDueByBattery(input, index, battery))
 }
 
 /** A stage that has not begun yet, with the inputs for each group of hosts on battery that can trigger it. */
 export type UpcomingStage = {
   readonly index: number
   readonly stage: StageProgress
-  readonly questions: readonly StageDueInput[]
+  readonly queries: readonly StageDueInput[]
   /** The time until the stage is due, for a countdown. */
   readonly inMs: number
 }
 
-export function upcomingStages(state: State, outage: PowerOutage, now: At): readonly UpcomingStage[] {
+export function upcomingStages(state: State, outage: PowerOutage, now: Instant): readonly UpcomingStage[] {
   const policy = state.policy.ups
   if (policy === undefined || outage.phase !== 'on-battery') return []
   return outage.stages.flatMap((stage, index) => {
     if (stage.begunAt !== undefined) return []
-    const sheds = stage.plan.shedTags.length > 0
+    const shedsGuests = stage.plan.shedTags.length > 0
     const hosts = Object.values(outage.hosts).filter((host) =>
-      sheds ? host.stage < 0 || host.stage >= index : host.stage === index && host.step === 'running',
+      shedsGuests ? host.stage < 0 || host.stage >= index : host.stage === index && host.step === 'running',
     )
     // Hosts with the same cluster and the same UPSes reach a stage at the same time, so only one of them is evaluated.
-    const kinds = new Map(
+    const hostByGroup = new Map(
       hosts.map((host) => [`${host.cluster} ${host.hostPlan.onBatteryWhen} ${host.hostPlan.units}`, host]),
     )
-    const due = [...kinds.values()].flatMap((host) => {
-      const question = { state, policy, outage, host, now }
-      const inMs = dueInMs(question, index)
-      return inMs === undefined ? [] : [{ question, inMs }]
+    const due = [...hostByGroup.values()].flatMap((host) => {
+      const input = { state, policy, outage, host, now }
+      const inMs = msUntilStageDue(input, index)
+      return inMs === undefined ? [] : [{ question: input, inMs }]
     })
     if (due.length === 0) return []
-    const questions = due.map(({ question }) => question)
-    return [{ index, stage, questions, inMs: Math.min(...due.map(({ inMs }) => inMs)) }]
+    const queries = due.map(({ question: input }) => input)
+    return [{ index, stage, queries, inMs: Math.min(...due.map(({ inMs }) => inMs)) }]
   })
 }
 
 /** Reports whether the remaining shutdown leaves no battery runtime to spare. */
-export function isOutOfBudget(question: StageDueInput, index: number): boolean {
-  const { state, policy, outage, host, now } = question
-  if (urgencyOf(state, policy, outage, host.hostPlan, now) !== undefined) return true
-  const runtimeMs = batteryOf(state, policy, outage, host.hostPlan, now)?.runtimeMs
-  return runtimeMs !== undefined && runtimeMs <= remainingShutdownMs(question, index) + policy.marginMs
+export function isOutOfBudget(input: StageDueInput, index: number): boolean {
+  const { state, policy, outage, host, now } = input
+  if (findShutdownUrgency(state, policy, outage, host.hostPlan, now) !== undefined) return true
+  const runtimeMs = computeHostBattery(state, policy, outage, host.hostPlan, now)?.runtimeMs
+  return runtimeMs !== undefined && runtimeMs <= remainingShutdownMs(input, index) + policy.marginMs
 }
 
 function remainingLrmWaitMs({ state, outage, host, now }: StageDueInput, index: number): number {
@@ -180,11 +186,11 @@ function remainingLrmWaitMs({ state, outage, host, now }: StageDueInput, index: 
  */
 function remainingShutdownMs({ state, policy, outage, host }: StageDueInput, index: number): number {
   let needMs = HA_RELEASE_MS
-  for (let at = index; at < outage.stages.length; at += 1) {
-    const needs = Object.values(outage.hosts)
-      .filter((each) => each.stage === at && each.step !== 'off' && sharesUps(each, host))
-      .map(({ hostPlan }) => shutdownEstimateOf(state, policy, hostPlan))
-    needMs += stageDurationMs(needs)
+  for (let stageIndex = index; stageIndex < outage.stages.length; stageIndex += 1) {
+    const estimates = Object.values(outage.hosts)
+      .filter((other) => other.stage === stageIndex && other.step !== 'off' && sharesUps(other, host))
+      .map(({ hostPlan }) => estimateHostShutdown(state, policy, hostPlan))
+    needMs += stageDurationMs(estimates)
   }
   return needMs
 }

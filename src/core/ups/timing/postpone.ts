@@ -1,12 +1,12 @@
-import { durationText } from '../../phrase.ts'
-import { hasFreshStatus, upsPolicyOf } from '../../queries/supply.ts'
+import { formatDurationText } from '../../format.ts'
+import { findUpsUnitPolicy, hasFreshStatus } from '../../queries/supply.ts'
 import { type CodedFailure, failure, type Result } from '../../result.ts'
 import type { PowerOutage, StageProgress } from '../../state/features/ups.ts'
-import { feedsOf, roundOf } from '../../state/initial.ts'
+import { getClusterFeeds, getRoundState } from '../../state/initial.ts'
 import type { State } from '../../state/types.ts'
-import { type At, elapsedMs } from '../../time.ts'
-import { batteryOf, dischargingUpses, urgencyOf } from '../battery/runtime.ts'
-import type { OutageEditor } from '../outage-edit.ts'
+import { elapsedMs, type Instant } from '../../time.ts'
+import { computeHostBattery, dischargingUpses, findShutdownUrgency } from '../battery/runtime.ts'
+import type { OutageEditor } from '../outage-editor.ts'
 import { type StageDueInput, spareRuntimeMs, stageTriggerMs, type UpcomingStage, upcomingStages } from './due.ts'
 
 /** After a restart or a change of leader, a postponement ends unless the cluster's guests are read within this time. */
@@ -19,45 +19,45 @@ export type Postponement = {
   readonly beginsInMs: number
   readonly delayMs: number
   /** The additional delay that the battery would allow. */
-  readonly furtherMs: number
+  readonly maxExtraDelayMs: number
   /** All stages of the power failure, with their new times. */
   readonly stages: readonly StageProgress[]
 }
 
 /**
- * Delays the next time-triggered stage by `forMs`, or by as much as the battery allows. Later stages that would then
+ * Delays the next time-triggered stage by `requestedMs`, or by as much as the battery allows. Later stages that would then
  * come first are delayed too, so that the order of the stages is kept.
  */
 export function computePostponement(
   state: State,
   outage: PowerOutage,
-  now: At,
-  forMs: number,
+  now: Instant,
+  requestedMs: number,
 ): Result<Postponement, CodedFailure> {
-  const ahead = upcomingStages(state, outage, now)
-  const obstacle = refusalIfStageInProgress(outage) ?? whyBatteryForbidsDelay(ahead, true)
-  if (obstacle !== undefined) return obstacle
-  const timed = ahead.flatMap(({ index, stage, questions }) => {
-    const onBatteryMs = Math.max(...questions.map(timeOnBatteryMs))
+  const upcoming = upcomingStages(state, outage, now)
+  const refusal = refusalIfStageInProgress(outage) ?? refusalIfBatteryUnreliable(upcoming, true)
+  if (refusal !== undefined) return refusal
+  const timedStages = upcoming.flatMap(({ index, stage, queries }) => {
+    const onBatteryMs = Math.max(...queries.map(timeOnBatteryMs))
     const afterMs = stageTriggerMs(stage)
     return afterMs === undefined ? [] : [{ index, stage, onBatteryMs, afterMs, inMs: afterMs - onBatteryMs }]
   })
-  const [next] = timed.toSorted((one, other) => one.inMs - other.inMs)
+  const [next] = timedStages.toSorted((a, b) => a.inMs - b.inMs)
   if (next === undefined)
     return failure('nothing-to-postpone', 'None of the remaining stages is triggered by time on battery.')
   const dueInMs = Math.max(0, next.inMs)
-  const possibleMs = Math.floor(maxDelayMs(ahead) - dueInMs)
+  const possibleMs = Math.floor(maxDelayMs(upcoming) - dueInMs)
   if (possibleMs < MIN_DELAY_MS) {
     return failure('no-time-left', `There is not enough battery left to postpone stage ${next.stage.name}.`)
   }
-  const delayMs = Math.min(forMs, possibleMs)
+  const delayMs = Math.min(requestedMs, possibleMs)
   const beginsInMs = dueInMs + delayMs
   const stages = outage.stages.map((stage, index) => {
-    const own = timed.find((each) => each.index === index)
-    if (own === undefined || own.inMs >= beginsInMs) return stage
-    return { ...stage, postponedToMs: Math.round(own.onBatteryMs + beginsInMs) }
+    const timing = timedStages.find((entry) => entry.index === index)
+    if (timing === undefined || timing.inMs >= beginsInMs) return stage
+    return { ...stage, postponedToMs: Math.round(timing.onBatteryMs + beginsInMs) }
   })
-  return { ok: true, stage: next.stage.name, beginsInMs, delayMs, furtherMs: possibleMs - delayMs, stages }
+  return { ok: true, stage: next.stage.name, beginsInMs, delayMs, maxExtraDelayMs: possibleMs - delayMs, stages }
 }
 
 /** Ends a postponement as soon as it is no longer known to be safe. The configured times then apply again. */
@@ -66,16 +66,16 @@ export function reviewPostponement(edit: OutageEditor): void {
   const postponed = outage.stages.filter(({ postponedToMs }) => postponedToMs !== undefined)
   const [first] = postponed
   if (first === undefined) return
-  const ahead = upcomingStages(state, outage, now)
-  const begun = postponed.find(({ begunAt }) => begunAt !== undefined)
-  const obstacle =
-    begun === undefined
-      ? (refusalIfStageInProgress(outage) ?? whyBatteryForbidsDelay(ahead, false))
-      : stageBegunFailure(begun)
-  if (obstacle === undefined && maxDelayMs(ahead) > 0) return
+  const upcoming = upcomingStages(state, outage, now)
+  const begunStage = postponed.find(({ begunAt }) => begunAt !== undefined)
+  const refusal =
+    begunStage === undefined
+      ? (refusalIfStageInProgress(outage) ?? refusalIfBatteryUnreliable(upcoming, false))
+      : stageBegunFailure(begunStage)
+  if (refusal === undefined && maxDelayMs(upcoming) > 0) return
   edit.set({ stages: outage.stages.map(({ postponedToMs: _ended, ...stage }) => stage) })
-  const why = obstacle?.sentence ?? 'There is not enough battery left to wait any longer.'
-  edit.report('power-postponement-ended', `The postponement of stage ${first.name} has ended. ${why}`)
+  const reason = refusal?.sentence ?? 'There is not enough battery left to wait any longer.'
+  edit.report('power-postponement-ended', `The postponement of stage ${first.name} has ended. ${reason}`)
 }
 
 function stageBegunFailure({ name }: StageProgress): CodedFailure {
@@ -95,23 +95,25 @@ function refusalIfStageInProgress({ stages, dryRun }: PowerOutage): CodedFailure
  * Returns why the battery cannot be relied on for a delay. A new postponement needs fresh data. An existing one stays
  * in effect while a restarted process or a new leader is still reading the UPS and the cluster.
  */
-function whyBatteryForbidsDelay(ahead: readonly UpcomingStage[], isNew: boolean): CodedFailure | undefined {
-  for (const { state, policy, outage, host, now } of ahead.flatMap(({ questions }) => questions)) {
-    const hurry = urgencyOf(state, policy, outage, host.hostPlan, now)
-    if (hurry !== undefined) return failure(hurry.because, `There is no time to wait: ${hurry.sentence}.`)
+function refusalIfBatteryUnreliable(upcoming: readonly UpcomingStage[], isNew: boolean): CodedFailure | undefined {
+  for (const { state, policy, outage, host, now } of upcoming.flatMap(({ queries }) => queries)) {
+    const urgency = findShutdownUrgency(state, policy, outage, host.hostPlan, now)
+    if (urgency !== undefined) return failure(urgency.triggerCode, `There is no time to wait: ${urgency.sentence}.`)
     for (const row of dischargingUpses(state, policy, host.hostPlan, now)) {
-      const unit = upsPolicyOf(policy, row.unit)
-      const known = state.upsNow[row.unit]
-      const isLost = isNew || known?.told.some((trouble) => trouble === 'silent' || trouble === 'off') === true
-      if (unit === undefined || (isLost && !hasFreshStatus(state, unit, now))) {
+      const unit = findUpsUnitPolicy(policy, row.unit)
+      const upsStatus = state.upsNow[row.unit]
+      const needsFreshStatus =
+        isNew || upsStatus?.told.some((problem) => problem === 'silent' || problem === 'off') === true
+      if (unit === undefined || (needsFreshStatus && !hasFreshStatus(state, unit, now))) {
         return failure('ups-silent', `UPS ${row.unit} is not responding, so its runtime is unknown.`)
       }
-      if ((known?.heard ?? row).runtimeMs === undefined) {
+      if ((upsStatus?.heard ?? row).runtimeMs === undefined) {
         return failure('runtime-unknown', `UPS ${row.unit} does not report how long its battery will last.`)
       }
     }
-    const isUnread = feedsOf(state).peersConfigured.includes(host.cluster) && !state.powerSites[host.cluster]
-    if (isUnread && (isNew || elapsedMs(roundOf(state).graceFrom, now) > CLUSTER_STATUS_WAIT_MS)) {
+    const isClusterUnknown =
+      getClusterFeeds(state).peersConfigured.includes(host.cluster) && !state.powerSites[host.cluster]
+    if (isClusterUnknown && (isNew || elapsedMs(getRoundState(state).graceFrom, now) > CLUSTER_STATUS_WAIT_MS)) {
       const sentence = `Could not list the guests in cluster ${host.cluster}, so the time needed to shut them down is unknown.`
       return failure('peers-unknown', sentence)
     }
@@ -123,22 +125,23 @@ function whyBatteryForbidsDelay(ahead: readonly UpcomingStage[], isNew: boolean)
  * Returns the longest possible delay. Every remaining stage limits it, because otherwise a later stage could be
  * triggered by low charge and run before the postponed one.
  */
-function maxDelayMs(ahead: readonly UpcomingStage[]): number {
-  return Math.min(
-    ...ahead.flatMap(({ index, questions }) => questions.map((question) => spareRuntimeMs(question, index))),
-  )
+function maxDelayMs(upcoming: readonly UpcomingStage[]): number {
+  return Math.min(...upcoming.flatMap(({ index, queries }) => queries.map((input) => spareRuntimeMs(input, index))))
 }
 
 function timeOnBatteryMs({ state, policy, outage, host, now }: StageDueInput): number {
-  return batteryOf(state, policy, outage, host.hostPlan, now)?.onBatteryMs ?? 0
+  return computeHostBattery(state, policy, outage, host.hostPlan, now)?.onBatteryMs ?? 0
 }
 
 /** Describes a postponement. The text serves as both the preview of a request and its response. */
-export function postponementSentence({ stage, beginsInMs, delayMs, furtherMs }: Postponement, forMs: number): string {
-  const begins = `Stage ${stage} will begin in ${durationText(beginsInMs)}, ${durationText(delayMs)} later than planned.`
-  const limit =
-    delayMs < forMs
-      ? `There is not enough battery left to postpone it by the full ${durationText(forMs)}.`
-      : `There is enough battery left to postpone it by another ${durationText(furtherMs)}.`
-  return `${begins} ${limit} The stage will begin earlier if the battery drains faster or the UPS stops responding.`
+export function describePostponement(
+  { stage, beginsInMs, delayMs, maxExtraDelayMs }: Postponement,
+  requestedMs: number,
+): string {
+  const startText = `Stage ${stage} will begin in ${formatDurationText(beginsInMs)}, ${formatDurationText(delayMs)} later than planned.`
+  const limitText =
+    delayMs < requestedMs
+      ? `There is not enough battery left to postpone it by the full ${formatDurationText(requestedMs)}.`
+      : `There is enough battery left to postpone it by another ${formatDurationText(maxExtraDelayMs)}.`
+  return `${startText} ${limitText} The stage will begin earlier if the battery drains faster or the UPS stops responding.`
 }

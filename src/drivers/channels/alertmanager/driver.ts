@@ -3,7 +3,7 @@ import { InMemorySecret } from '../../../config/secret.ts'
 import { duration, secret } from '../../../config/values.ts'
 import { tlsSchema } from '../../../io/tls/pinning.ts'
 import type { ChannelDriver, ShortUrlResult } from '../../../ports/notifier.ts'
-import type { SettingsOf } from '../../../ports/settings.ts'
+import type { InferSettings } from '../../../ports/settings.ts'
 import { serverUrlSchema, tryDecode } from '../addresses.ts'
 import { invalidShortUrl } from '../short-url.ts'
 
@@ -17,7 +17,7 @@ const publicSettings = {
     .array(serverUrlSchema())
     .min(1, 'at least one address is required')
     .max(MAX_SERVERS)
-    .refine((all) => new Set(all).size === all.length, 'an address is listed twice')
+    .refine((urls) => new Set(urls).size === urls.length, 'an address is listed twice')
     .describe(
       'The URL of each Alertmanager, such as http://10.0.0.5:9093, including any base path. Each one receives ' +
         'every alert, because Alertmanagers do not share alerts. A server that is down catches up later. Do not use a load balancer.',
@@ -67,7 +67,7 @@ export const schema = z
     }
   })
 
-export type AlertmanagerSettings = SettingsOf<typeof schema>
+export type AlertmanagerSettings = InferSettings<typeof schema>
 
 /** The channel driver for Prometheus Alertmanager, which routes the watchdog's alerts like those from Prometheus. */
 export const alertmanagerDriver = {
@@ -75,7 +75,7 @@ export const alertmanagerDriver = {
   schema,
   // Alertmanager has no rate limit of its own, so this limit only smooths out bursts of alerts.
   rate: { burst: 100, refillMs: 100 },
-  loops: true,
+  loopsBack: true,
   schemes: ['alertmanager', 'alertmanagers'],
   fromUrl,
   async create(name, settings) {

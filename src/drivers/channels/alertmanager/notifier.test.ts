@@ -80,7 +80,7 @@ describe('pushing', () => {
     expect(wrong).toMatchObject({ ok: false, code: 'credentials-refused' })
     expect(JSON.stringify(wrong)).not.toContain('hunter3')
     const token = new Secret({ env: 'NO_SUCH_TOKEN_OF_ALERTMANAGER' })
-    expect(await send([server.url], { token })).toMatchObject({ code: 'secret-missing', advice: 'later' })
+    expect(await send([server.url], { token })).toMatchObject({ code: 'secret-missing', retryAdvice: 'later' })
   })
 })
 
@@ -121,14 +121,17 @@ describe('a cluster', () => {
     const { server } = await alertmanager()
     const [only] = (await channel([server.url])).servers
     const message = sampleMessage({ alerts: [sampleAlert({ labels: null as never })] })
-    expect(await only?.send({ message, plain: false }, never)).toMatchObject({ code: 'agent-failed', advice: 'later' })
+    expect(await only?.send({ message, plain: false }, never)).toMatchObject({
+      code: 'agent-failed',
+      retryAdvice: 'later',
+    })
     expect(await only?.send({ message: sampleMessage(), plain: false }, never)).toEqual({ ok: true })
   })
 
   it('requests to each server are sent sequentially, because the last push wins', async () => {
     const { manners, server } = await alertmanager()
     server.mode = 'slow'
-    server.slowMs = 50
+    server.responseDelayMs = 50
     server.requestsLeftInMode = 1
     const [only] = (await channel([server.url])).servers
     const over = sampleAlert({ status: 'resolved', endsMs: sampleAlert().startsMs + 900_000 })
@@ -144,7 +147,7 @@ describe('a cluster', () => {
     expect(await send([a.server.url, b.server.url])).toMatchObject({
       ok: false,
       code: 'unreachable',
-      advice: 'later',
+      retryAdvice: 'later',
       mayHaveArrived: true,
       sentence: expect.stringContaining('the server returned HTTP 404'),
     })
@@ -153,12 +156,12 @@ describe('a cluster', () => {
 
 describe('a failing server', () => {
   it.each([
-    ['ratelimit', { code: 'rate-limited', advice: 'later', retryAfterMs: 1_000, mayHaveArrived: false }],
-    ['error', { code: 'server-error', advice: 'later' }],
-    ['not-found', { code: 'not-found', advice: 'never' }],
-    ['reset', { code: 'unreachable', advice: 'later', mayHaveArrived: true }],
-    ['hang', { code: 'timeout', advice: 'later', mayHaveArrived: true }],
-    ['lost', { code: 'unreachable', advice: 'later', mayHaveArrived: true }],
+    ['ratelimit', { code: 'rate-limited', retryAdvice: 'later', retryAfterMs: 1_000, mayHaveArrived: false }],
+    ['error', { code: 'server-error', retryAdvice: 'later' }],
+    ['not-found', { code: 'not-found', retryAdvice: 'never' }],
+    ['reset', { code: 'unreachable', retryAdvice: 'later', mayHaveArrived: true }],
+    ['hang', { code: 'timeout', retryAdvice: 'later', mayHaveArrived: true }],
+    ['lost', { code: 'unreachable', retryAdvice: 'later', mayHaveArrived: true }],
   ] as const)('the Alertmanager fault %s is classified', async (mode, expected) => {
     const { server } = await alertmanager()
     server.mode = mode
@@ -171,14 +174,14 @@ describe('a failing server', () => {
   it('a slow Alertmanager still succeeds', async () => {
     const { server } = await alertmanager()
     server.mode = 'slow'
-    server.slowMs = 50
+    server.responseDelayMs = 50
     expect(await send([server.url])).toMatchObject({ ok: true })
   })
 
   it('a closed Alertmanager port is reported as unreachable', async () => {
     expect(await send([`http://127.0.0.1:${await closedPort()}`])).toMatchObject({
       code: 'unreachable',
-      advice: 'later',
+      retryAdvice: 'later',
       mayHaveArrived: false,
     })
   })
@@ -188,10 +191,10 @@ describe('a failing server', () => {
     const server = await ChannelServer.open({
       name: 'redirect',
       reply: () => ({ status: 301, headers: { location: `${elsewhere.server.url}/api/v2/alerts` }, body: '' }),
-      rateLimited: () => ({ status: 429, body: '' }),
+      rateLimitReply: () => ({ status: 429, body: '' }),
     })
     open.push(server)
-    expect(await send([server.url])).toMatchObject({ code: 'rejected', advice: 'never' })
+    expect(await send([server.url])).toMatchObject({ code: 'rejected', retryAdvice: 'never' })
     expect(elsewhere.server.requests).toEqual([])
   })
 
@@ -199,13 +202,13 @@ describe('a failing server', () => {
     const server = await ChannelServer.open({
       name: 'picky',
       reply: () => ({ status: 400, body: '"invalid label set"' }),
-      rateLimited: () => ({ status: 429, body: '' }),
+      rateLimitReply: () => ({ status: 429, body: '' }),
     })
     open.push(server)
     const message = sampleMessage()
     const am = await channel([server.url])
-    expect(await am.send({ message, plain: false }, never)).toMatchObject({ code: 'rejected', advice: 'plain' })
-    expect(await am.send({ message, plain: true }, never)).toMatchObject({ code: 'rejected', advice: 'never' })
+    expect(await am.send({ message, plain: false }, never)).toMatchObject({ code: 'rejected', retryAdvice: 'plain' })
+    expect(await am.send({ message, plain: true }, never)).toMatchObject({ code: 'rejected', retryAdvice: 'never' })
   })
 
   it('a push ends when it is aborted', async () => {

@@ -12,11 +12,11 @@ import {
   sendFailure,
 } from '../outcome.ts'
 import type { AlertmanagerSettings } from './driver.ts'
-import { identityOf, type PostableAlert, toPostableAlerts } from './postable.ts'
+import { type PostableAlert, toAlertIdentity, toPostableAlerts } from './postable.ts'
 
 type SendFailure = Extract<SendOutcome, { ok: false }>
 
-const RETRY_ADVICE_PRIORITY: readonly SendFailure['advice'][] = ['later', 'plain', 'anew', 'never']
+const RETRY_ADVICE_PRIORITY: readonly SendFailure['retryAdvice'][] = ['later', 'plain', 'anew', 'never']
 /**
  * After one server has accepted the alerts, this is how long to wait for the remaining healthy servers to accept them
  * too.
@@ -35,15 +35,15 @@ export class AlertmanagerNotifier implements Notifier {
   readonly edits = false
   readonly servers: readonly AlertmanagerServer[]
   readonly #settings: AlertmanagerSettings
-  readonly #dependencies: Dependencies
+  readonly #dependencies: AlertmanagerDeps
   readonly #closeController = new AbortController()
 
-  constructor(name: string, settings: AlertmanagerSettings, around: Dependencies = REAL_DEPENDENCIES) {
+  constructor(name: string, settings: AlertmanagerSettings, deps: AlertmanagerDeps = DEFAULT_DEPS) {
     this.name = name
     this.#settings = settings
-    this.#dependencies = around
+    this.#dependencies = deps
     this.servers = settings.servers.map(
-      (url) => new AlertmanagerServer(url, settings, around, this.#closeController.signal),
+      (url) => new AlertmanagerServer(url, settings, deps, this.#closeController.signal),
     )
   }
 
@@ -52,25 +52,29 @@ export class AlertmanagerNotifier implements Notifier {
     const { message, plain } = request
     const [first] = toPostableAlerts(message, {
       nowMs: this.#dependencies.nowMs(),
-      firingForMs: this.#settings.firingFor,
+      firingTtlMs: this.#settings.firingFor,
       plain,
     })
     if (first === undefined) return { ok: true }
     const readyBefore = this.servers.map(({ isReady }) => isReady)
     const outcomes: (SendOutcome | undefined)[] = this.servers.map(() => undefined)
-    const calls = this.servers.map(async (server, at) => {
+    const calls = this.servers.map(async (server, index) => {
       const outcome = await server.send(request, signal)
-      outcomes[at] = outcome
+      outcomes[index] = outcome
       return outcome
     })
     await firstSuccess(calls)
     // For a drill or test message, the results of all servers are awaited so that each one can be reported.
-    const isTry = message.kind === 'drill' || message.kind === 'test'
-    const awaited = Promise.all(calls.filter((_, at) => isTry || readyBefore[at]))
-    const ended = new AbortController()
-    await Promise.race(isTry ? [awaited] : [awaited, this.#dependencies.sleep(OTHER_SERVERS_WAIT_MS, ended.signal)])
-    ended.abort()
-    return this.#combineOutcomes(outcomes, JSON.stringify(identityOf(first)))
+    const isDrillOrTest = message.kind === 'drill' || message.kind === 'test'
+    const pendingCalls = Promise.all(calls.filter((_, index) => isDrillOrTest || readyBefore[index]))
+    const sleepController = new AbortController()
+    await Promise.race(
+      isDrillOrTest
+        ? [pendingCalls]
+        : [pendingCalls, this.#dependencies.sleep(OTHER_SERVERS_WAIT_MS, sleepController.signal)],
+    )
+    sleepController.abort()
+    return this.#combineOutcomes(outcomes, JSON.stringify(toAlertIdentity(first)))
   }
 
   /** Checks whether any server has the alert. Alertmanager forgets resolved alerts quickly. */
@@ -79,10 +83,10 @@ export class AlertmanagerNotifier implements Notifier {
     if (typeof alertname !== 'string') return { ok: false, sentence: 'the message has no usable ID' }
     try {
       const filter = encodeURIComponent(`alertname=${quoteMatcherValue(alertname)}`)
-      const answers = await Promise.all(
+      const responses = await Promise.all(
         this.servers.map((server) => server.ask(`/alerts?filter=${filter}`, { signal })),
       )
-      const lists = answers.map(parseFingerprints)
+      const lists = responses.map(parseFingerprints)
       if (lists.some((alerts) => alerts?.includes(fingerprint))) return { ok: true, found: true }
       if (lists.some((alerts) => alerts !== undefined)) return { ok: true, found: false }
       return { ok: false, sentence: 'could not fetch the alerts from any Alertmanager' }
@@ -103,38 +107,42 @@ export class AlertmanagerNotifier implements Notifier {
    * failure.
    */
   #combineOutcomes(outcomes: readonly (SendOutcome | undefined)[], ref: string): SendOutcome {
-    const of = (at: number) => (this.servers.length === 1 ? '' : `${this.servers[at]?.name}: `)
-    const refusals = outcomes.flatMap((outcome, at) =>
-      outcome === undefined || outcome.ok ? [] : [{ ...outcome, sentence: `${of(at)}${outcome.sentence}` }],
+    const serverPrefix = (index: number) => (this.servers.length === 1 ? '' : `${this.servers[index]?.name}: `)
+    const failures = outcomes.flatMap((outcome, index) =>
+      outcome === undefined || outcome.ok
+        ? []
+        : [{ ...outcome, sentence: `${serverPrefix(index)}${outcome.sentence}` }],
     )
-    const late = outcomes.flatMap((outcome, at) => (outcome === undefined ? [`${of(at)}no response yet`] : []))
-    const [first, ...others] = [...refusals].sort(
-      (a, b) => RETRY_ADVICE_PRIORITY.indexOf(a.advice) - RETRY_ADVICE_PRIORITY.indexOf(b.advice),
+    const pendingNotes = outcomes.flatMap((outcome, index) =>
+      outcome === undefined ? [`${serverPrefix(index)}no response yet`] : [],
     )
-    const sentence = [...[first, ...others].flatMap((refusal) => refusal?.sentence ?? []), ...late].join('; ')
-    const without = refusals.length + late.length
-    if (without === 0) return { ok: true, ref }
-    if (first === undefined || without < outcomes.length) {
+    const [first, ...others] = [...failures].sort(
+      (a, b) => RETRY_ADVICE_PRIORITY.indexOf(a.retryAdvice) - RETRY_ADVICE_PRIORITY.indexOf(b.retryAdvice),
+    )
+    const sentence = [...[first, ...others].flatMap((failure) => failure?.sentence ?? []), ...pendingNotes].join('; ')
+    const unacceptedCount = failures.length + pendingNotes.length
+    if (unacceptedCount === 0) return { ok: true, ref }
+    if (first === undefined || unacceptedCount < outcomes.length) {
       return {
         ok: true,
         ref,
-        note: `${without} of ${outcomes.length} Alertmanagers did not accept the message: ${sentence}`,
+        note: `${unacceptedCount} of ${outcomes.length} Alertmanagers did not accept the message: ${sentence}`,
       }
     }
-    return { ...first, sentence, mayHaveArrived: refusals.some(({ mayHaveArrived }) => mayHaveArrived) }
+    return { ...first, sentence, mayHaveArrived: failures.some(({ mayHaveArrived }) => mayHaveArrived) }
   }
 }
 
 /** Resolves when one request has succeeded or all of them have finished. */
 function firstSuccess(calls: readonly Promise<SendOutcome>[]): Promise<unknown> {
-  const taken = calls.map((call) => new Promise((resolve) => void call.then(({ ok }) => ok && resolve(ok))))
-  return Promise.race([...taken, Promise.all(calls)])
+  const successes = calls.map((call) => new Promise((resolve) => void call.then(({ ok }) => ok && resolve(ok))))
+  return Promise.race([...successes, Promise.all(calls)])
 }
 
 /** Returns the alert fingerprints in a response to `GET /alerts`. */
-function parseFingerprints(answer: HttpResponse | HttpFailure): readonly unknown[] | undefined {
-  if (!answer.ok || answer.status !== 200) return undefined
-  const alerts = parseJson(answer.text)
+function parseFingerprints(response: HttpResponse | HttpFailure): readonly unknown[] | undefined {
+  if (!response.ok || response.status !== 200) return undefined
+  const alerts = parseJson(response.text)
   if (!Array.isArray(alerts)) return undefined
   return alerts.map((alert: { fingerprint?: unknown } | null) => alert?.fingerprint)
 }
@@ -145,12 +153,12 @@ function quoteMatcherValue(value: string): string {
 }
 
 /** The HTTP client and clock, which tests can replace. */
-type Dependencies = {
+type AlertmanagerDeps = {
   readonly call: (call: HttpCall) => Promise<HttpResponse | HttpFailure>
   readonly nowMs: () => number
   readonly sleep: (ms: number, signal: AbortSignal) => Promise<unknown>
 }
-const REAL_DEPENDENCIES: Dependencies = {
+const DEFAULT_DEPS: AlertmanagerDeps = {
   call: httpCall,
   nowMs: Date.now,
   sleep: (ms, signal) => sleep(ms, undefined, { signal }).catch(() => undefined),
@@ -174,20 +182,20 @@ class AlertmanagerServer implements StatefulServer {
   readonly name: string
   readonly #url: string
   readonly #settings: AlertmanagerSettings
-  readonly #deps: Dependencies
-  readonly #closing: AbortSignal
+  readonly #deps: AlertmanagerDeps
+  readonly #closeSignal: AbortSignal
   #missedCount = 0
   #lastError: StatefulServer['trouble']
   #pendingCount = 0
   #lastRequest: Promise<unknown> = Promise.resolve()
   #clockOffsetMs = 0
 
-  constructor(url: string, settings: AlertmanagerSettings, around: Dependencies, closing: AbortSignal) {
+  constructor(url: string, settings: AlertmanagerSettings, deps: AlertmanagerDeps, closeSignal: AbortSignal) {
     this.name = new URL(url).host
     this.#url = url
     this.#settings = settings
-    this.#deps = around
-    this.#closing = closing
+    this.#deps = deps
+    this.#closeSignal = closeSignal
   }
 
   get forgetsMs(): number {
@@ -213,20 +221,20 @@ class AlertmanagerServer implements StatefulServer {
       return sendFailure('timeout', 'later', 'the server has not responded to earlier requests yet')
     }
     this.#pendingCount += 1
-    const sent = this.#lastRequest
-      .then(() => catchMissingSecret(() => this.#post(request, AbortSignal.any([signal, this.#closing]))))
+    const pendingOutcome = this.#lastRequest
+      .then(() => catchMissingSecret(() => this.#post(request, AbortSignal.any([signal, this.#closeSignal]))))
       // An unexpected exception is converted to a failed result, because the caller may no longer be awaiting this
       // request and would not catch it.
       .catch((error) =>
         sendFailure('agent-failed', 'later', `the integration failed: ${error?.name}`, { mayHaveArrived: true }),
       )
-    this.#lastRequest = sent
-    const outcome = await sent
+    this.#lastRequest = pendingOutcome
+    const outcome = await pendingOutcome
     this.#pendingCount -= 1
     const isMissed = !outcome.ok && !isCausedByAlert(outcome, request)
     if (isMissed) this.#missedCount += 1
-    const isTrouble = isMissed && outcome.code !== 'aborted'
-    this.#lastError = isTrouble ? { code: outcome.code, sentence: outcome.sentence } : undefined
+    const isServerError = isMissed && outcome.code !== 'aborted'
+    this.#lastError = isServerError ? { code: outcome.code, sentence: outcome.sentence } : undefined
     return outcome
   }
 
@@ -238,26 +246,26 @@ class AlertmanagerServer implements StatefulServer {
     return this.#deps.call({
       url: `${this.#url}/api/v2${path}`,
       timeoutMs: timeout,
-      maxAnswerBytes: MAX_RESPONSE_BYTES,
+      maxResponseBytes: MAX_RESPONSE_BYTES,
       ...call,
-      headers: { ...credentialsOf(this.#settings).header, ...call.headers },
+      headers: { ...buildCredentials(this.#settings).header, ...call.headers },
       tls,
     })
   }
 
   async #post(request: SendRequest, signal: AbortSignal): Promise<SendOutcome> {
-    const answer = await this.#push(request, signal)
+    const response = await this.#push(request, signal)
     // If the clock offset changed, the server saw wrong end times, so the alerts are pushed again.
-    return this.#updateClockOffset(answer)
-      ? this.#outcomeOf(await this.#push(request, signal), request)
-      : this.#outcomeOf(answer, request)
+    return this.#updateClockOffset(response)
+      ? this.#toOutcome(await this.#push(request, signal), request)
+      : this.#toOutcome(response, request)
   }
 
   #push({ message, plain }: SendRequest, signal: AbortSignal): Promise<HttpResponse | HttpFailure> {
     const nowMs = this.#deps.nowMs() + this.#clockOffsetMs
     const alerts: readonly PostableAlert[] = toPostableAlerts(message, {
       nowMs,
-      firingForMs: this.#settings.firingFor,
+      firingTtlMs: this.#settings.firingFor,
       plain,
     })
     const headers = { 'content-type': 'application/json' }
@@ -265,8 +273,8 @@ class AlertmanagerServer implements StatefulServer {
   }
 
   /** Updates the estimate of the server's clock offset and reports whether it changed. */
-  #updateClockOffset(answer: HttpResponse | HttpFailure): boolean {
-    const date = answer.ok ? answer.headers.date : undefined
+  #updateClockOffset(response: HttpResponse | HttpFailure): boolean {
+    const date = response.ok ? response.headers.date : undefined
     const aheadMs = typeof date === 'string' ? Date.parse(date) - this.#deps.nowMs() : Number.NaN
     if (Number.isNaN(aheadMs)) return false
     const before = this.#clockOffsetMs
@@ -274,21 +282,21 @@ class AlertmanagerServer implements StatefulServer {
     return Math.abs(this.#clockOffsetMs - before) >= CLOCK_TOLERANCE_MS
   }
 
-  #outcomeOf(answer: HttpResponse | HttpFailure, { plain }: SendRequest): SendOutcome {
-    if (!answer.ok) return noResponseFailure(answer)
-    if (answer.status === 200) return { ok: true }
-    const { secrets } = credentialsOf(this.#settings)
-    return permanentIfAlreadyPlain(failureFromStatus(answer, redactedExcerpt(answer.text, secrets)), plain)
+  #toOutcome(response: HttpResponse | HttpFailure, { plain }: SendRequest): SendOutcome {
+    if (!response.ok) return noResponseFailure(response)
+    if (response.status === 200) return { ok: true }
+    const { secrets } = buildCredentials(this.#settings)
+    return permanentIfAlreadyPlain(failureFromStatus(response, redactedExcerpt(response.text, secrets)), plain)
   }
 }
 
 /** Reports whether the failure was caused by the content of an alert rather than by the server. */
-function isCausedByAlert({ advice, code }: Extract<SendOutcome, { ok: false }>, { plain }: SendRequest): boolean {
-  return advice === 'plain' || (plain && (code === 'rejected' || code === 'too-large'))
+function isCausedByAlert({ retryAdvice, code }: Extract<SendOutcome, { ok: false }>, { plain }: SendRequest): boolean {
+  return retryAdvice === 'plain' || (plain && (code === 'rejected' || code === 'too-large'))
 }
 
 /** Returns the authorization header and the secrets in it. Throws `SecretMissing` if a secret is unreadable. */
-function credentialsOf({ user, password, token }: AlertmanagerSettings): {
+function buildCredentials({ user, password, token }: AlertmanagerSettings): {
   readonly header: Record<string, string>
   readonly secrets: readonly string[]
 } {

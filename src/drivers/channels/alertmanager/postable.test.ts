@@ -1,12 +1,12 @@
 import fc from 'fast-check'
 import { describe, expect, it } from 'vitest'
-import { fingerprintOf } from '../../../core/alerts/fingerprint.ts'
+import { computeFingerprint } from '../../../core/alerts/fingerprint.ts'
 import { sampleAlert, sampleMessage } from '../testing/sample-message.ts'
 import { sanitizeLabels, toPostableAlerts } from './postable.ts'
 
 const NOW = Date.UTC(2026, 2, 1, 3, 0)
 const HOUR = 3_600_000
-const OPTIONS = { nowMs: NOW, firingForMs: 6 * HOUR, plain: false }
+const OPTIONS = { nowMs: NOW, firingTtlMs: 6 * HOUR, plain: false }
 const only = (message: Parameters<typeof sampleMessage>[0], options = OPTIONS) => {
   const all = toPostableAlerts(sampleMessage(message), options)
   expect(all).toHaveLength(1)
@@ -23,7 +23,7 @@ describe('labels', () => {
         }),
         (labels) => {
           expect(sanitizeLabels(labels)).toEqual(labels)
-          expect(fingerprintOf(sanitizeLabels(labels))).toBe(fingerprintOf(labels))
+          expect(computeFingerprint(sanitizeLabels(labels))).toBe(computeFingerprint(labels))
         },
       ),
     )

@@ -1,9 +1,9 @@
 import type { Labels } from '../../../core/alert-catalog/types.ts'
-import { withOccurrenceLabel } from '../../../core/alerts/delivery/states.ts'
-import { fingerprintOf } from '../../../core/alerts/fingerprint.ts'
+import { withOccurrenceLabel } from '../../../core/alerts/delivery/alertmanager-state.ts'
+import { computeFingerprint } from '../../../core/alerts/fingerprint.ts'
 import type { Message, MessageAlert } from '../../../ports/notifier.ts'
+import { formatAlertTimes, isValidTimestamp, oneLine, truncate } from '../format.ts'
 import { safeWebUrl } from '../links.ts'
-import { formatAlertTimes, isValidTimestamp, oneLine, truncate } from '../wording.ts'
 
 /** The `postableAlert` type of Alertmanager's API v2 (api/v2/openapi.yaml). */
 export type PostableAlert = {
@@ -27,7 +27,7 @@ export type PostOptions = {
   /** The current time on the receiving server's clock. */
   readonly nowMs: number
   /** How long a firing alert stays active if it is not pushed again. */
-  readonly firingForMs: number
+  readonly firingTtlMs: number
   /**
    * Whether to send a minimal alert that Alertmanager cannot reject. Such an alert has no URL and a single annotation.
    */
@@ -48,8 +48,11 @@ export function toPostableAlerts(message: Message, options: PostOptions): readon
 }
 
 /** Returns the fields that are needed to look up the alert later. */
-export function identityOf({ labels }: PostableAlert): { readonly alertname: string; readonly fingerprint: string } {
-  return { alertname: labels.alertname ?? '', fingerprint: fingerprintOf(labels) }
+export function toAlertIdentity({ labels }: PostableAlert): {
+  readonly alertname: string
+  readonly fingerprint: string
+} {
+  return { alertname: labels.alertname ?? '', fingerprint: computeFingerprint(labels) }
 }
 
 function drillOrTestAlert(labels: Labels, { title, sender }: Message, { nowMs }: PostOptions): PostableAlert {
@@ -60,32 +63,32 @@ function drillOrTestAlert(labels: Labels, { title, sender }: Message, { nowMs }:
 function toPostableAlert(
   alert: MessageAlert,
   message: Message,
-  { nowMs, firingForMs, plain }: PostOptions,
+  { nowMs, firingTtlMs, plain }: PostOptions,
 ): PostableAlert {
   const { status, state } = alert
-  const isOnce = state?.isMoment ?? status === 'notice'
-  const begunMs = isValidTimestamp(alert.startsMs) ? alert.startsMs : nowMs
-  const startsMs = begunMs > nowMs + MAX_CLOCK_SKEW_MS ? nowMs : begunMs
-  const forMs = state?.forMs ?? (isOnce ? NOTICE_DURATION_MS : firingForMs)
-  const fires = isOnce || status === 'firing'
+  const isOneOff = state?.isMoment ?? status === 'notice'
+  const originalStartMs = isValidTimestamp(alert.startsMs) ? alert.startsMs : nowMs
+  const startsMs = originalStartMs > nowMs + MAX_CLOCK_SKEW_MS ? nowMs : originalStartMs
+  const forMs = state?.forMs ?? (isOneOff ? NOTICE_DURATION_MS : firingTtlMs)
+  const isFiring = isOneOff || status === 'firing'
   // Alertmanager rejects an end before the start, and treats an end in the future as still firing.
-  const endsMs = Math.max(startsMs, fires ? nowMs + forMs : Math.min(alert.endsMs ?? nowMs, nowMs))
+  const endsMs = Math.max(startsMs, isFiring ? nowMs + forMs : Math.min(alert.endsMs ?? nowMs, nowMs))
   const address = plain ? undefined : (safeWebUrl(alert.link) ?? safeWebUrl(alert.pageUrl))
-  const isLate = isOnce && status === 'resolved'
+  const isLate = isOneOff && status === 'resolved'
   const summary = isLate ? `${alert.summary} (${formatAlertTimes(alert, message.timeZone)})` : alert.summary
   const labels = sanitizeLabels(alert.labels)
   return {
-    labels: isOnce ? withOccurrenceLabel(labels, toIsoTime(begunMs)) : labels,
+    labels: isOneOff ? withOccurrenceLabel(labels, toIsoTime(originalStartMs)) : labels,
     annotations: plain
       ? { summary: truncate(oneLine(summary), MAX_PLAIN_SUMMARY_LENGTH) }
-      : annotationsOf({ ...alert, summary }),
+      : buildAnnotations({ ...alert, summary }),
     startsAt: toIsoTime(startsMs),
     endsAt: toIsoTime(isValidTimestamp(endsMs) ? endsMs : nowMs),
     generatorURL: address,
   }
 }
 
-function annotationsOf({ annotations, summary, description, runbookUrl }: MessageAlert): Labels {
+function buildAnnotations({ annotations, summary, description, runbookUrl }: MessageAlert): Labels {
   return sanitizeLabels({
     ...annotations,
     summary,
@@ -104,12 +107,12 @@ function toIsoTime(ms: number): string {
  * would do. Valid labels are left unchanged, so that an alert keeps its fingerprint if it is routed back.
  */
 export function sanitizeLabels(labels: Labels): Record<string, string> {
-  const taken = new Map<string, string>()
-  const valid = Object.entries(labels).filter(([, value]) => value !== '')
-  for (const [name, value] of valid) if (isValidLabelName(name)) taken.set(name, value)
-  for (const [name, value] of valid)
-    if (!isValidLabelName(name)) taken.set(unusedName(sanitizeLabelName(name), taken), value)
-  return Object.fromEntries(taken)
+  const sanitized = new Map<string, string>()
+  const nonEmptyLabels = Object.entries(labels).filter(([, value]) => value !== '')
+  for (const [name, value] of nonEmptyLabels) if (isValidLabelName(name)) sanitized.set(name, value)
+  for (const [name, value] of nonEmptyLabels)
+    if (!isValidLabelName(name)) sanitized.set(unusedName(sanitizeLabelName(name), sanitized), value)
+  return Object.fromEntries(sanitized)
 }
 
 function isValidLabelName(name: string): boolean {
@@ -122,8 +125,8 @@ function sanitizeLabelName(text: string): string {
 }
 
 /** Returns an unused name, so that no value is lost if two names are equal after sanitizing. */
-function unusedName(name: string, taken: ReadonlyMap<string, string>): string {
-  let free = name
-  for (let count = 2; taken.has(free); count += 1) free = `${name}_${count}`
-  return free
+function unusedName(name: string, existingLabels: ReadonlyMap<string, string>): string {
+  let candidate = name
+  for (let count = 2; existingLabels.has(candidate); count += 1) candidate = `${name}_${count}`
+  return candidate
 }

@@ -1,7 +1,7 @@
 import { z } from 'zod'
 import { duration, secret } from '../../../config/values.ts'
 import type { ChannelDriver } from '../../../ports/notifier.ts'
-import type { SettingsOf } from '../../../ports/settings.ts'
+import type { InferSettings } from '../../../ports/settings.ts'
 
 const NO_NUL_BYTES = /^[^\0]*$/
 const PROGRAM_PATTERN = /^(?:\/[^\0]+|[^/\0\s][^/\0]*)$/
@@ -11,7 +11,7 @@ export const schema = z.strictObject({
     .array(z.string().regex(NO_NUL_BYTES))
     .min(1, 'expected a program and its arguments, such as [/usr/local/bin/page, --loud]')
     .refine(
-      (words) => PROGRAM_PATTERN.test(words[0] ?? ''),
+      (argv) => PROGRAM_PATTERN.test(argv[0] ?? ''),
       'the program must be an absolute path or a command name on the PATH',
     )
     .describe(
@@ -36,7 +36,7 @@ export const schema = z.strictObject({
   timeout: duration(100, 600_000).prefault('30s').describe('How long the program may take before it is killed.'),
 })
 
-export type CommandSettings = SettingsOf<typeof schema>
+export type CommandSettings = InferSettings<typeof schema>
 
 /**
  * The channel driver that runs a user's program. It counts as a local channel by default, because a siren or a modem on

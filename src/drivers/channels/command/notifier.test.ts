@@ -11,7 +11,7 @@ import { hostileMessage } from '../testing/hostile-message.ts'
 import { sampleAlert, sampleMessage } from '../testing/sample-message.ts'
 import type { CommandSettings } from './driver.ts'
 import { commandChannelDriver } from './driver.ts'
-import { environmentOf } from './notifier.ts'
+import { buildMessageEnv } from './notifier.ts'
 
 const { schema } = commandChannelDriver
 let dir: string
@@ -92,7 +92,7 @@ describe('the variables', () => {
   it('the variables contain no NUL byte and fit the size limit for any message', () => {
     fc.assert(
       fc.property(hostileMessage, (message) => {
-        for (const value of Object.values(environmentOf(message))) {
+        for (const value of Object.values(buildMessageEnv(message))) {
           expect(value).not.toContain('\0')
           expect(Buffer.byteLength(value)).toBeLessThanOrEqual(32 * 1024)
         }
@@ -111,13 +111,13 @@ describe('a failing program', () => {
     [64, 'rejected', 'never'],
     [1, 'agent-failed', 'later'],
     [127, 'agent-failed', 'later'],
-  ])('exit code %i of the program is classified', async (exitCode, code, advice) => {
+  ])('exit code %i of the program is classified', async (exitCode, code, retryAdvice) => {
     expect(
       await (await channel(`cat > /dev/null; echo 'no modem' >&2; exit ${exitCode}`)).send(rich, neverAborted),
     ).toEqual({
       ok: false,
       code,
-      advice,
+      retryAdvice,
       sentence: `the program exited with code ${exitCode}: no modem`,
       mayHaveArrived: false,
     })
@@ -127,7 +127,7 @@ describe('a failing program', () => {
     const siren = await channel('(sleep 600; printf x > $dir/late) & sleep 600', { timeout: 300 })
     expect(await siren.send(rich, neverAborted)).toMatchObject({
       code: 'timeout',
-      advice: 'later',
+      retryAdvice: 'later',
       mayHaveArrived: true,
     })
     expect(existsSync(join(dir, 'late'))).toBe(false)
@@ -137,7 +137,7 @@ describe('a failing program', () => {
     const outcome = await (await channel('kill -9 $$')).send(rich, neverAborted)
     expect(outcome).toMatchObject({
       code: 'agent-failed',
-      advice: 'later',
+      retryAdvice: 'later',
       sentence: 'the program was killed by SIGKILL',
       mayHaveArrived: true,
     })
@@ -149,7 +149,7 @@ describe('a failing program', () => {
     const sending = siren.send(rich, abort.signal)
     while (!existsSync(join(dir, 'started'))) await new Promise((resolve) => setTimeout(resolve, 10))
     abort.abort()
-    expect(await sending).toMatchObject({ code: 'aborted', advice: 'later', mayHaveArrived: true })
+    expect(await sending).toMatchObject({ code: 'aborted', retryAdvice: 'later', mayHaveArrived: true })
     expect(await siren.send(rich, abort.signal)).toMatchObject({ code: 'aborted', mayHaveArrived: false })
   })
 
@@ -157,7 +157,7 @@ describe('a failing program', () => {
     const siren = await channel('exit 0')
     chmodSync(script, 0o644)
     const forbidden = expectFailure(await siren.send(rich, neverAborted))
-    expect(forbidden).toMatchObject({ code: 'agent-failed', advice: 'later', mayHaveArrived: false })
+    expect(forbidden).toMatchObject({ code: 'agent-failed', retryAdvice: 'later', mayHaveArrived: false })
     expect(forbidden.sentence).toContain('cannot be executed')
     rmSync(script)
     expect(expectFailure(await siren.send(rich, neverAborted)).sentence).toContain('not installed')
@@ -180,7 +180,8 @@ describe('secrets', () => {
       rich,
       neverAborted,
     )
-    for (const outcome of [missing, odd]) expect(outcome).toMatchObject({ code: 'secret-missing', advice: 'later' })
+    for (const outcome of [missing, odd])
+      expect(outcome).toMatchObject({ code: 'secret-missing', retryAdvice: 'later' })
     expect(existsSync(join(dir, 'ran'))).toBe(false)
   })
 })

@@ -1,11 +1,11 @@
-import { durationText } from '../../../core/phrase.ts'
+import { formatDurationText } from '../../../core/format.ts'
 import { secretArguments } from '../../../io/process/command-secrets.ts'
 import { lastOutputLine } from '../../../io/process/last-output-line.ts'
 import { type ChildOutcome, runChild } from '../../../io/process/run-child.ts'
 import type { Message, Notifier, NotifyFailure, SendOutcome, SendRequest } from '../../../ports/notifier.ts'
+import { plainText, titleLine, truncateBytes } from '../format.ts'
 import { catchMissingSecret, sendFailure } from '../outcome.ts'
-import { payloadText } from '../payload.ts'
-import { plainText, titleLine, truncateBytes } from '../wording.ts'
+import { serializePayload } from '../payload.ts'
 import type { CommandSettings } from './driver.ts'
 
 const MAX_OUTPUT_BYTES = 64 * 1024
@@ -52,12 +52,12 @@ export class CommandNotifier implements Notifier {
       const outcome = await runChild({
         command: program,
         args,
-        stdin: `${payloadText(message, plain)}\n`,
+        stdin: `${serializePayload(message, plain)}\n`,
         timeoutMs: timeout,
         killGraceMs: KILL_GRACE_MS,
         maxOutputBytes: MAX_OUTPUT_BYTES,
         signal,
-        env: { ...env, ...environmentOf(message) },
+        env: { ...env, ...buildMessageEnv(message) },
       })
       return classifyExit(outcome, [...secrets, ...secretArguments(args)])
     })
@@ -70,24 +70,34 @@ export class CommandNotifier implements Notifier {
 
 function classifyExit(outcome: ChildOutcome, secrets: readonly string[]): SendOutcome {
   const { end } = outcome
-  const failed = (code: NotifyFailure, advice: 'later' | 'never', what: string, mayHaveArrived: boolean) => {
-    const words = lastOutputLine(outcome, secrets)
-    return sendFailure(code, advice, words === '' ? what : `${what}: ${words}`, { mayHaveArrived })
+  const buildFailure = (
+    code: NotifyFailure,
+    advice: 'later' | 'never',
+    description: string,
+    mayHaveArrived: boolean,
+  ) => {
+    const lastLine = lastOutputLine(outcome, secrets)
+    return sendFailure(code, advice, lastLine === '' ? description : `${description}: ${lastLine}`, { mayHaveArrived })
   }
   if (end.kind === 'not-started') {
     return sendFailure(outcome.aborted ? 'aborted' : 'agent-failed', 'later', end.sentence)
   }
-  if (outcome.aborted) return failed('aborted', 'later', 'the program was stopped before it finished', true)
+  if (outcome.aborted) return buildFailure('aborted', 'later', 'the program was stopped before it finished', true)
   if (outcome.timedOut) {
-    return failed('timeout', 'later', `the program timed out after ${durationText(outcome.durationMs)}`, true)
+    return buildFailure(
+      'timeout',
+      'later',
+      `the program timed out after ${formatDurationText(outcome.durationMs)}`,
+      true,
+    )
   }
   if (end.kind !== 'exited') {
-    const by = end.kind === 'signalled' ? ` by ${end.signal}` : ''
-    return failed('agent-failed', 'later', `the program was killed${by}`, true)
+    const signalSuffix = end.kind === 'signalled' ? ` by ${end.signal}` : ''
+    return buildFailure('agent-failed', 'later', `the program was killed${signalSuffix}`, true)
   }
   if (end.exitCode === 0) return { ok: true }
   const [code, advice] = FAILURE_BY_EXIT_CODE[end.exitCode] ?? ['agent-failed', 'later']
-  return failed(code, advice, `the program exited with code ${end.exitCode}`, false)
+  return buildFailure(code, advice, `the program exited with code ${end.exitCode}`, false)
 }
 
 /** Linux limits an environment variable to 128 KiB. The full text is available on standard input. */
@@ -96,7 +106,7 @@ const TEXT_MAX_BYTES = 32 * 1024
 /**
  * Returns the environment variables that describe a message. No value contains a NUL byte, which is not allowed there.
  */
-export function environmentOf(message: Message): Readonly<Record<string, string>> {
+export function buildMessageEnv(message: Message): Readonly<Record<string, string>> {
   const { status, severity, kind, key } = message
   return {
     WATCHDOG_ALERT_TITLE: titleLine(message),

@@ -2,7 +2,7 @@ import { z } from 'zod'
 import { InMemorySecret } from '../../../config/secret.ts'
 import { duration, secret } from '../../../config/values.ts'
 import type { ChannelDriver, ShortUrlResult } from '../../../ports/notifier.ts'
-import type { SettingsOf } from '../../../ports/settings.ts'
+import type { InferSettings } from '../../../ports/settings.ts'
 import { parseUrlOptions } from '../short-url.ts'
 
 /** The ID must be quoted, because YAML would round a long number to a different thread ID. */
@@ -47,7 +47,7 @@ export const schema = z.strictObject({
   timeout: duration(100).default(10_000).describe('The timeout for one request.'),
 })
 
-export type DiscordSettings = SettingsOf<typeof schema>
+export type DiscordSettings = InferSettings<typeof schema>
 
 /** The channel driver for Discord webhooks. */
 export const discordDriver = {

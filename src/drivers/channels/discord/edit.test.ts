@@ -77,16 +77,16 @@ describe('an edit', () => {
     const ref = await sent({ message: messageOf(2) })
     bench.manners.deleteMessage(JSON.parse(ref).ids[1])
     const refusal = refusalIn(await bench.send({ message: messageOf(2), edit: ref }))
-    expect(refusal).toMatchObject({ code: 'not-found', advice: 'anew' })
+    expect(refusal).toMatchObject({ code: 'not-found', retryAdvice: 'anew' })
     expect(refusal.progress).toBeUndefined()
     bench.server.mode = 'not-found'
-    expect(refusalIn(await bench.send({ edit: ref }))).toMatchObject({ advice: 'anew' })
+    expect(refusalIn(await bench.send({ edit: ref }))).toMatchObject({ retryAdvice: 'anew' })
   })
 
   it('an edit in an archived thread is sent as a new message, which reopens the thread', async () => {
     const ref = await sent()
     bench.manners.archive(THREAD)
-    expect(refusalIn(await bench.send({ message: resolved, edit: ref }))).toMatchObject({ advice: 'anew' })
+    expect(refusalIn(await bench.send({ message: resolved, edit: ref }))).toMatchObject({ retryAdvice: 'anew' })
     await sent({ message: resolved })
     expect(await bench.send({ message: resolved, edit: ref })).toMatchObject({ ok: true })
   })
@@ -94,7 +94,7 @@ describe('an edit', () => {
   it.each(['foreign', 'old'] as const)('an edit of a message that is %s is sent as a new message', async (why) => {
     const ref = await sent()
     bench.manners.blockEdits(JSON.parse(ref).ids[0], why)
-    expect(refusalIn(await bench.send({ edit: ref }))).toMatchObject({ advice: 'anew' })
+    expect(refusalIn(await bench.send({ edit: ref }))).toMatchObject({ retryAdvice: 'anew' })
   })
 
   it.each([
@@ -107,15 +107,15 @@ describe('an edit', () => {
     async (status, code, plain) => {
       const ref = await sent()
       bench.manners.reply = () => ({ status, body: JSON.stringify({ message: 'no', code }) })
-      expect(refusalIn(await bench.send({ edit: ref, plain }))).toMatchObject({ advice: 'anew' })
-      expect(refusalIn(await bench.send({ plain }))).toMatchObject({ advice: 'never' })
+      expect(refusalIn(await bench.send({ edit: ref, plain }))).toMatchObject({ retryAdvice: 'anew' })
+      expect(refusalIn(await bench.send({ plain }))).toMatchObject({ retryAdvice: 'never' })
     },
   )
 
   it.each([429, 500, 503])('an edit that fails temporarily with status %i is retried', async (status) => {
     const ref = await sent()
     bench.manners.reply = () => ({ status, body: '{}' })
-    expect(refusalIn(await bench.send({ edit: ref }))).toMatchObject({ advice: 'later' })
+    expect(refusalIn(await bench.send({ edit: ref }))).toMatchObject({ retryAdvice: 'later' })
   })
 
   it('a Discord edit with an invalid reference sends a new message', async () => {

@@ -1,11 +1,11 @@
 import fc from 'fast-check'
 import { describe, expect, it } from 'vitest'
-import { formError } from '../../../lab/servers/channels/discord-form.ts'
+import { formError } from '../../../lab/servers/channels/discord-validation.ts'
+import { oneLine } from '../format.ts'
 import { MARKUP_INJECTIONS } from '../testing/markup.ts'
 import { alertMarker, findAlertMarkers, numberedMessage } from '../testing/numbered-message.ts'
 import { sampleAlert, sampleMessage } from '../testing/sample-message.ts'
-import { oneLine } from '../wording.ts'
-import { embedLength, embedOf, splitIntoPosts } from './layout.ts'
+import { buildEmbed, embedLength, splitIntoPosts } from './layout.ts'
 
 const MENTION = ['everyone', ...Array.from({ length: 9 }, (_, nth) => `role:12345678901234567${nth}`)]
 
@@ -43,7 +43,7 @@ describe('the posts of a message', () => {
     const labels = Object.fromEntries(Array.from({ length: 40 }, (_, nth) => [`label${nth}`, '*'.repeat(2000)]))
     const runbookUrl = `https://example.org/${'x'.repeat(350)}`
     const alert = sampleAlert({ labels, runbookUrl, link: runbookUrl, description: 'd'.repeat(9000) })
-    const embed = embedOf(alert, sampleMessage(), max)
+    const embed = buildEmbed(alert, sampleMessage(), max)
     expect(embedLength(embed)).toBeLessThanOrEqual(max)
     expect(embedLength(embed)).toBeGreaterThan(max * 0.6)
     expect(embed.description.length).toBeGreaterThan(max / 5)

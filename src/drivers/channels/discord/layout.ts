@@ -1,16 +1,16 @@
 import type { Message, MessageAlert } from '../../../ports/notifier.ts'
-import { type EscapeFunction, escapeAndTruncate, noEscape, startsLine } from '../fit.ts'
-import { alertLinks, linesWithoutLinks } from '../links.ts'
-import { type MessagePart, mapLazily, packIntoGroups, sizePerAlert } from '../parts.ts'
+import { type EscapeFunction, escapeAndTruncate, isAtLineStart, noEscape } from '../escape-and-truncate.ts'
 import {
   alertLines,
-  COLOURS,
   isValidTimestamp,
   oneLine,
+  SEVERITY_COLOURS,
   severityLabel,
   titleContainsSummary,
   titleLine,
-} from '../wording.ts'
+} from '../format.ts'
+import { alertLinks, linesWithoutLinks } from '../links.ts'
+import { type MessagePart, mapLazily, packIntoGroups, sizePerAlert } from '../message-parts.ts'
 
 const MAX_EMBEDS = 10
 const MAX_TOTAL_EMBED_LENGTH = 6000
@@ -35,12 +35,12 @@ export function splitIntoPosts(from: number, layout: LayoutOptions): Iterable<Me
 
 function* embedPosts(from: number, { message, mention }: LayoutOptions): Generator<MessagePart<Post>> {
   const max = sizePerAlert(message.alerts.length, { total: 30_000, min: 580, max: 5900 })
-  const embeds = mapLazily(message.alerts.slice(from), (alert) => embedOf(alert, message, max))
+  const embeds = mapLazily(message.alerts.slice(from), (alert) => buildEmbed(alert, message, max))
   let isFirst = from === 0
   for (const group of packIntoGroups(embeds, {
     count: MAX_EMBEDS,
     size: MAX_TOTAL_EMBED_LENGTH,
-    sizeOf: embedLength,
+    measureSize: embedLength,
   })) {
     const { text, mentions } = renderHeading(message, mention, isFirst, false)
     yield { alerts: group.length, body: { content: text, embeds: group, allowed_mentions: mentions } }
@@ -51,16 +51,16 @@ function* embedPosts(from: number, { message, mention }: LayoutOptions): Generat
 function* plainTextPosts(from: number, { message, mention }: LayoutOptions): Generator<MessagePart<Post>> {
   const first = renderHeading(message, mention, true, true)
   const next = renderHeading(message, mention, false, true)
-  const room = MAX_CONTENT_LENGTH - Math.max(first.text.length, next.text.length)
-  const max = sizePerAlert(message.alerts.length, { total: 10_000, min: 300, max: room - 2 })
+  const maxLength = MAX_CONTENT_LENGTH - Math.max(first.text.length, next.text.length)
+  const max = sizePerAlert(message.alerts.length, { total: 10_000, min: 300, max: maxLength - 2 })
   const texts = mapLazily(message.alerts.slice(from), (alert) => {
-    return escapeAndTruncate(plainAlert(alert, message), max, escapeMarkdown)
+    return escapeAndTruncate(formatPlainAlert(alert, message), max, escapeMarkdown)
   })
   let head = from === 0 ? first : next
   for (const group of packIntoGroups(texts, {
     count: MAX_CONTENT_LENGTH,
-    size: room,
-    sizeOf: (text) => text.length + 2,
+    size: maxLength,
+    measureSize: (text) => text.length + 2,
   })) {
     const content = [head.text, ...group].join('\n\n')
     yield { alerts: group.length, body: { content, embeds: [], allowed_mentions: head.mentions } }
@@ -68,7 +68,7 @@ function* plainTextPosts(from: number, { message, mention }: LayoutOptions): Gen
   }
 }
 
-function plainAlert(alert: MessageAlert, message: Message): string {
+function formatPlainAlert(alert: MessageAlert, message: Message): string {
   const head = titleContainsSummary(message) ? [] : [oneLine(`${severityLabel(alert)} ${alert.summary}`)]
   return [...head, ...alertLines(alert, message)].join('\n')
 }
@@ -90,19 +90,27 @@ export const NO_MENTIONS: AllowedMentions = { parse: [], roles: [], users: [] }
 export type PostHeading = { readonly text: string; readonly mentions: AllowedMentions }
 
 /** Returns the heading of a post. Only the first post carries the mentions and the note about late delivery. */
-function renderHeading(message: Message, mention: readonly string[], isFirst: boolean, titled: boolean): PostHeading {
-  const title = titled || !titleContainsSummary(message) || message.kind !== 'alerts' ? titleLine(message) : ''
+function renderHeading(
+  message: Message,
+  mention: readonly string[],
+  isFirst: boolean,
+  alwaysShowTitle: boolean,
+): PostHeading {
+  const title = alwaysShowTitle || !titleContainsSummary(message) || message.kind !== 'alerts' ? titleLine(message) : ''
   if (!isFirst)
     return {
       text: `**${escapeAndTruncate(titleLine(message), MAX_TITLE_LENGTH, escapeMarkdown)}** (continued)`,
       mentions: NO_MENTIONS,
     }
-  const pinged = shouldMention(message) ? [...new Set(mention)] : []
-  const bold = title === '' ? '' : `**${escapeAndTruncate(title, MAX_TITLE_LENGTH, escapeMarkdown)}**`
-  const late =
+  const activeMentions = shouldMention(message) ? [...new Set(mention)] : []
+  const boldTitle = title === '' ? '' : `**${escapeAndTruncate(title, MAX_TITLE_LENGTH, escapeMarkdown)}**`
+  const delayNote =
     message.late === undefined ? '' : escapeAndTruncate(oneLine(message.late), MAX_DELAY_NOTE_LENGTH, escapeMarkdown)
-  const first = [...pinged.map(formatMention), bold].filter((word) => word !== '').join(' ')
-  return { text: [first, late].filter((line) => line !== '').join('\n'), mentions: allowedMentions(pinged) }
+  const firstLine = [...activeMentions.map(formatMention), boldTitle].filter((token) => token !== '').join(' ')
+  return {
+    text: [firstLine, delayNote].filter((line) => line !== '').join('\n'),
+    mentions: allowedMentions(activeMentions),
+  }
 }
 
 function shouldMention({ kind, status, planned }: Message): boolean {
@@ -116,9 +124,9 @@ function formatMention(mention: string): string {
 }
 
 function allowedMentions(mentions: readonly string[]): AllowedMentions {
-  const idsOf = (kind: string) => mentions.flatMap((mention) => mention.match(`^${kind}:(\\d+)$`)?.[1] ?? [])
-  const all = mentions.some((mention) => !mention.includes(':'))
-  return { parse: all ? ['everyone'] : [], roles: idsOf('role'), users: idsOf('user') }
+  const extractIds = (kind: string) => mentions.flatMap((mention) => mention.match(`^${kind}:(\\d+)$`)?.[1] ?? [])
+  const mentionsEveryone = mentions.some((mention) => !mention.includes(':'))
+  return { parse: mentionsEveryone ? ['everyone'] : [], roles: extractIds('role'), users: extractIds('user') }
 }
 
 /**
@@ -139,7 +147,7 @@ type Embed = {
 }
 
 /** Renders one alert as an embed with at most `max` characters in total. `max` must be at least 500. */
-export function embedOf(alert: MessageAlert, message: Message, max: number): Embed {
+export function buildEmbed(alert: MessageAlert, message: Message, max: number): Embed {
   const title = escapeAndTruncate(
     oneLine(`${severityLabel(alert)} ${alert.summary}`),
     EMBED_LIMITS.title,
@@ -150,16 +158,16 @@ export function embedOf(alert: MessageAlert, message: Message, max: number): Emb
     MAX_FOOTER_LENGTH,
     noEscape,
   )
-  const left = max - title.length - footer.length
-  const linked = linkLine(alert, left / 3)
-  const fields = labelFields(alert, Math.floor(left / 3))
-  const used = fieldsLength(fields) + linked.length
+  const remainingLength = max - title.length - footer.length
+  const linksText = linkLine(alert, remainingLength / 3)
+  const fields = labelFields(alert, Math.floor(remainingLength / 3))
+  const usedLength = fieldsLength(fields) + linksText.length
   const lines = linesWithoutLinks(alert, message).join('\n')
   const atMs = alert.endsMs ?? alert.startsMs
   return {
     title,
-    description: `${escapeAndTruncate(lines, Math.min(left - used, EMBED_LIMITS.description - linked.length), escapeMarkdown)}${linked}`,
-    color: alert.status === 'resolved' ? COLOURS.resolved : COLOURS[alert.severity],
+    description: `${escapeAndTruncate(lines, Math.min(remainingLength - usedLength, EMBED_LIMITS.description - linksText.length), escapeMarkdown)}${linksText}`,
+    color: alert.status === 'resolved' ? SEVERITY_COLOURS.resolved : SEVERITY_COLOURS[alert.severity],
     fields,
     footer: { text: footer },
     ...(isValidTimestamp(atMs) ? { timestamp: new Date(atMs).toISOString() } : {}),
@@ -177,26 +185,30 @@ function fieldsLength(fields: readonly Field[]): number {
 
 /** Returns the line of links, or an empty string if it would leave too little room for the text. */
 function linkLine(alert: MessageAlert, max: number): string {
-  const line = alertLinks(alert).map(({ word, address }) => `[${word}](${address})`)
-  const text = line.length === 0 ? '' : `\n${line.join(' · ')}`
+  const links = alertLinks(alert).map(({ word: token, address }) => `[${token}](${address})`)
+  const text = links.length === 0 ? '' : `\n${links.join(' · ')}`
   return text.length <= max ? text : ''
 }
 
-/** Renders as many labels as fit in `room` characters. */
-function labelFields({ labels }: MessageAlert, room: number): Field[] {
+/** Renders as many labels as fit in `maxLength` characters. */
+function labelFields({ labels }: MessageAlert, maxLength: number): Field[] {
   const fields: Field[] = []
-  let used = 0
+  let usedLength = 0
   for (const [label, content] of Object.entries(labels)) {
     if (label === 'alertname' || label === 'severity') continue
-    const name = escapeAndTruncate(oneLine(label), Math.min(EMBED_LIMITS.name, Math.floor(room / 2)), escapeMarkdown)
+    const name = escapeAndTruncate(
+      oneLine(label),
+      Math.min(EMBED_LIMITS.name, Math.floor(maxLength / 2)),
+      escapeMarkdown,
+    )
     const value = escapeAndTruncate(
       oneLine(content),
-      Math.min(EMBED_LIMITS.value, Math.floor(room / 2)),
+      Math.min(EMBED_LIMITS.value, Math.floor(maxLength / 2)),
       escapeMarkdown,
     )
     if (name === '' || value === '') continue
-    used += name.length + value.length
-    if (used > room || fields.length === EMBED_LIMITS.fields) break
+    usedLength += name.length + value.length
+    if (usedLength > maxLength || fields.length === EMBED_LIMITS.fields) break
     fields.push({ name, value, inline: true })
   }
   return fields
@@ -212,7 +224,7 @@ const LINE_START_MARKUP = new Set('#-+')
  */
 const escapeMarkdown: EscapeFunction = (character, at, text) => {
   if (MARKUP_CHARACTERS.has(character)) return `\\${character}`
-  if (LINE_START_MARKUP.has(character) && startsLine(at, text)) return `\\${character}`
+  if (LINE_START_MARKUP.has(character) && isAtLineStart(at, text)) return `\\${character}`
   // Escaping the colon prevents a URL from becoming a link.
   if (character === ':' && text.startsWith('://', at)) return '\\:'
   return character

@@ -118,13 +118,13 @@ describe('messages of every kind', () => {
 
 describe('service failures', () => {
   it.each([
-    ['error', { code: 'server-error', advice: 'later', mayHaveArrived: false }],
-    ['not-found', { code: 'not-found', advice: 'never', mayHaveArrived: false }],
-    ['ratelimit', { code: 'rate-limited', advice: 'later', mayHaveArrived: false, retryAfterMs: 750 }],
-    ['reset', { code: 'unreachable', advice: 'later', mayHaveArrived: true }],
-    ['lost', { code: 'unreachable', advice: 'later', mayHaveArrived: true }],
-    ['hang', { code: 'timeout', advice: 'later', mayHaveArrived: true }],
-    ['garbage', { code: 'malformed-answer', advice: 'later', mayHaveArrived: true }],
+    ['error', { code: 'server-error', retryAdvice: 'later', mayHaveArrived: false }],
+    ['not-found', { code: 'not-found', retryAdvice: 'never', mayHaveArrived: false }],
+    ['ratelimit', { code: 'rate-limited', retryAdvice: 'later', mayHaveArrived: false, retryAfterMs: 750 }],
+    ['reset', { code: 'unreachable', retryAdvice: 'later', mayHaveArrived: true }],
+    ['lost', { code: 'unreachable', retryAdvice: 'later', mayHaveArrived: true }],
+    ['hang', { code: 'timeout', retryAdvice: 'later', mayHaveArrived: true }],
+    ['garbage', { code: 'malformed-answer', retryAdvice: 'later', mayHaveArrived: true }],
   ] as const)('the Discord fault %s is classified', async (mode, refusal) => {
     const { server, send, manners } = await bench({}, { timeout: '500ms' })
     server.mode = mode
@@ -135,7 +135,7 @@ describe('service failures', () => {
   it('a slow Discord response is awaited', async () => {
     const { server, send } = await bench()
     server.mode = 'slow'
-    server.slowMs = 50
+    server.responseDelayMs = 50
     expect(await send()).toMatchObject({ ok: true })
   })
 
@@ -145,26 +145,26 @@ describe('service failures', () => {
     const abort = new AbortController()
     server.watch(() => abort.abort())
     const outcome = await notifier.send({ message: sampleMessage(), plain: false }, abort.signal)
-    expect(refusalIn(outcome)).toMatchObject({ code: 'aborted', advice: 'later', mayHaveArrived: true })
+    expect(refusalIn(outcome)).toMatchObject({ code: 'aborted', retryAdvice: 'later', mayHaveArrived: true })
   })
 
   it.each([
     ['an unknown webhook', { webhookId: '1' }, 'not-found', 'never'],
     ['a wrong token', { token: 'another' }, 'credentials-refused', 'never'],
     ['a forum without a thread', { forum: true }, 'rejected', 'never'],
-  ])('a Discord error is classified: %s', async (_, options, code, advice) => {
+  ])('a Discord error is classified: %s', async (_, options, code, retryAdvice) => {
     const { server, manners } = await bench(options)
     const webhook = { reveal: () => `${server.url}/api/webhooks/223704706495545344/hunter2-token` }
     if ('forum' in options) webhook.reveal = () => `${server.url}${manners.path}`
     const notifier = new DiscordNotifier('ops', { webhook, mention: [], timeout: 5000 })
     const outcome = await notifier.send({ message: sampleMessage(), plain: false }, never)
-    expect(refusalIn(outcome)).toMatchObject({ code, advice, mayHaveArrived: false })
+    expect(refusalIn(outcome)).toMatchObject({ code, retryAdvice, mayHaveArrived: false })
   })
 
   it('an unknown Discord thread is a permanent failure', async () => {
     const { send } = await bench({}, { thread: THREAD })
     const refusal = refusalIn(await send())
-    expect(refusal).toMatchObject({ code: 'not-found', advice: 'never' })
+    expect(refusal).toMatchObject({ code: 'not-found', retryAdvice: 'never' })
     expect(refusal.sentence).toBe(
       'the server returned HTTP 400: Unknown Channel (10003): the thread does not exist in the webhook’s channel',
     )
@@ -176,9 +176,9 @@ describe('a rejected rich form', () => {
     const { manners, send } = await bench()
     manners.reply = () => ({ status: 400, body: '{"message":"Invalid Form Body","code":50035,"errors":{"embeds":1}}' })
     const refusal = refusalIn(await send())
-    expect(refusal).toMatchObject({ code: 'rejected', advice: 'plain' })
+    expect(refusal).toMatchObject({ code: 'rejected', retryAdvice: 'plain' })
     expect(refusal.sentence).toBe('the server returned HTTP 400: Invalid Form Body (50035) {"embeds":1}')
-    expect(refusalIn(await send({ plain: true }))).toMatchObject({ code: 'rejected', advice: 'never' })
+    expect(refusalIn(await send({ plain: true }))).toMatchObject({ code: 'rejected', retryAdvice: 'never' })
   })
 
   it('the plain form resumes at the alert that Discord rejected', async () => {
@@ -191,7 +191,7 @@ describe('a rejected rich form', () => {
       return calls === 2 ? { status: 400, body: '{"message":"no","code":50035}' } : reply(request)
     }
     const refusal = refusalIn(await send({ message }))
-    expect(refusal.advice).toBe('plain')
+    expect(refusal.retryAdvice).toBe('plain')
     expect(await send({ message, plain: true, ...(refusal.progress && { progress: refusal.progress }) })).toMatchObject(
       {
         ok: true,
@@ -226,7 +226,7 @@ describe('the webhook', () => {
   ])('the invalid webhook %j is a retryable failure', async (text) => {
     const notifier = new DiscordNotifier('ops', { webhook: { reveal: () => text }, mention: [], timeout: 5000 })
     const outcome = await notifier.send({ message: sampleMessage(), plain: false }, never)
-    expect(refusalIn(outcome)).toMatchObject({ code: 'rejected', advice: 'later' })
+    expect(refusalIn(outcome)).toMatchObject({ code: 'rejected', retryAdvice: 'later' })
     expect(JSON.stringify(await notifier.readBack('{"alerts":1,"ids":["1"]}', never))).not.toContain('hunter2')
   })
 
@@ -236,7 +236,7 @@ describe('the webhook', () => {
     const outcome = await new DiscordNotifier('ops', settings).send({ message: sampleMessage(), plain: false }, never)
     expect(refusalIn(outcome)).toMatchObject({
       code: 'secret-missing',
-      advice: 'later',
+      retryAdvice: 'later',
       sentence: 'the environment variable NO_SUCH_WEBHOOK is not set',
     })
   })

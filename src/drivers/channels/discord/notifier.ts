@@ -2,6 +2,15 @@ import { parseJsonObject } from '../../../core/json.ts'
 import { type HttpCall, type HttpFailure, type HttpResponse, httpCall } from '../../../io/http-client/call.ts'
 import type { Notifier, ReadBackResult, SendOutcome, SendRequest } from '../../../ports/notifier.ts'
 import {
+  failureWithProgress,
+  isAllSent,
+  type PostFailure,
+  type PostResult,
+  readProgress,
+  sendParts,
+  waitForRateLimit,
+} from '../message-parts.ts'
+import {
   catchMissingSecret,
   failureFromStatus,
   noResponseFailure,
@@ -10,15 +19,6 @@ import {
   resendIfEditRejected,
   sendFailure,
 } from '../outcome.ts'
-import {
-  failureWithProgress,
-  isAllSent,
-  type PostFailure,
-  type PostResult,
-  readProgress,
-  sendParts,
-  waitForRateLimit,
-} from '../parts.ts'
 import type { DiscordSettings } from './driver.ts'
 import { type Post, splitIntoPosts } from './layout.ts'
 
@@ -45,8 +45,8 @@ export class DiscordNotifier implements Notifier {
     return catchMissingSecret(async () => {
       const webhook = this.#webhook()
       if (webhook === undefined) return sendFailure('rejected', 'later', INVALID_WEBHOOK_MESSAGE)
-      const waiting = await waitForRateLimit(this.#client.restMs, signal)
-      if (waiting !== undefined) return failureWithProgress(waiting, readProgress(request.progress))
+      const waitFailure = await waitForRateLimit(this.#client.rateLimitWaitMs, signal)
+      if (waitFailure !== undefined) return failureWithProgress(waitFailure, readProgress(request.progress))
       return this.#sendTo(webhook, request, signal)
     })
   }
@@ -54,17 +54,17 @@ export class DiscordNotifier implements Notifier {
   async readBack(ref: string, signal: AbortSignal): Promise<ReadBackResult> {
     const { ids } = readProgress(ref)
     let found = true
-    const looked = await catchMissingSecret(async () => {
+    const outcome = await catchMissingSecret(async () => {
       const webhook = this.#webhook()
       if (webhook === undefined) return sendFailure('rejected', 'later', INVALID_WEBHOOK_MESSAGE)
       for (const id of ids) {
-        const there = await this.#client.find(webhook, id, signal)
-        if (typeof there !== 'boolean') return there
-        found &&= there
+        const lookup = await this.#client.find(webhook, id, signal)
+        if (typeof lookup !== 'boolean') return lookup
+        found &&= lookup
       }
       return { ok: true }
     })
-    return looked.ok ? { ok: true, found: found && ids.length > 0 } : { ok: false, sentence: looked.sentence }
+    return outcome.ok ? { ok: true, found: found && ids.length > 0 } : { ok: false, sentence: outcome.sentence }
   }
 
   async close(): Promise<void> {}
@@ -72,23 +72,27 @@ export class DiscordNotifier implements Notifier {
   async #sendTo(webhook: Webhook, request: SendRequest, signal: AbortSignal): Promise<SendOutcome> {
     const { message, plain, edit } = request
     const { mention, timeout } = this.#settings
-    const before = readProgress(request.progress)
-    const old = readProgress(edit).ids
-    const isSent = isAllSent(before, message.alerts.length)
-    const parts = isSent ? [] : splitIntoPosts(before.alerts, { message, plain, mention })
+    const previousProgress = readProgress(request.progress)
+    const previousIds = readProgress(edit).ids
+    const isSent = isAllSent(previousProgress, message.alerts.length)
+    const parts = isSent ? [] : splitIntoPosts(previousProgress.alerts, { message, plain, mention })
     const post = async (body: Post, index: number) => {
-      const id = old[index]
+      const id = previousIds[index]
       if (id === undefined) return this.#client.post(webhook, body, signal)
       // Some edits can never succeed. For example, an archived thread is read-only until a new post reopens it
       // (resources/webhook).
       return resendIfEditRejected(await this.#client.edit(webhook, id, body, signal), plain)
     }
-    const { progress, stopped } = await sendParts(parts, before, post, { withinMs: timeout, signal, now: this.#now })
+    const { progress, stopped } = await sendParts(parts, previousProgress, post, {
+      timeLimitMs: timeout,
+      signal,
+      now: this.#now,
+    })
     if (stopped !== undefined) return failureWithProgress(permanentIfAlreadyPlain(stopped, plain), progress)
     // The edited message may need fewer posts than the original, so the surplus posts are deleted.
-    for (const id of old.slice(progress.ids.length)) {
-      const kept = await this.#client.remove(webhook, id, signal)
-      if (kept?.advice === 'later') return failureWithProgress(kept, progress)
+    for (const id of previousIds.slice(progress.ids.length)) {
+      const deleteFailure = await this.#client.remove(webhook, id, signal)
+      if (deleteFailure?.retryAdvice === 'later') return failureWithProgress(deleteFailure, progress)
     }
     return { ok: true, ref: JSON.stringify(progress) }
   }
@@ -122,8 +126,8 @@ export function parseWebhook(text: string, thread: string | undefined): Webhook 
   return {
     token,
     address: (path, query = {}) => {
-      const given = new URLSearchParams({ ...query, ...(threadId === undefined ? {} : { thread_id: threadId }) })
-      return `${url.origin}${root}/v10/webhooks/${id}/${token}${path}${given.size === 0 ? '' : `?${given}`}`
+      const params = new URLSearchParams({ ...query, ...(threadId === undefined ? {} : { thread_id: threadId }) })
+      return `${url.origin}${root}/v10/webhooks/${id}/${token}${path}${params.size === 0 ? '' : `?${params}`}`
     },
   }
 }
@@ -143,7 +147,7 @@ class DiscordClient {
   }
 
   /** The number of milliseconds until the rate limit allows the next request. */
-  get restMs(): number {
+  get rateLimitWaitMs(): number {
     return Math.max(0, this.#rateLimitedUntil - this.#now())
   }
 
@@ -151,8 +155,8 @@ class DiscordClient {
     const { username, avatar } = this.#settings
     const body = JSON.stringify({ username, avatar_url: avatar, ...post })
     // Without `wait`, Discord does not report an error if it fails to save the message.
-    const answer = await this.#call({ method: 'POST', url: webhook.address('', { wait: 'true' }), body }, signal)
-    return toPostResult(answer, webhook.token)
+    const response = await this.#call({ method: 'POST', url: webhook.address('', { wait: 'true' }), body }, signal)
+    return toPostResult(response, webhook.token)
   }
 
   /**
@@ -165,14 +169,14 @@ class DiscordClient {
 
   /** Deletes a post and returns the failure, if any. A post that is already gone counts as deleted. */
   async remove(webhook: Webhook, id: string, signal: AbortSignal): Promise<PostFailure | undefined> {
-    const answer = await this.#call({ method: 'DELETE', url: webhook.address(`/messages/${id}`) }, signal)
-    return deletionFailure(answer, webhook.token)
+    const response = await this.#call({ method: 'DELETE', url: webhook.address(`/messages/${id}`) }, signal)
+    return deletionFailure(response, webhook.token)
   }
 
   async find(webhook: Webhook, id: string, signal: AbortSignal): Promise<boolean | PostFailure> {
-    const answer = await this.#call({ method: 'GET', url: webhook.address(`/messages/${id}`) }, signal)
-    const posted = toPostResult(answer, webhook.token)
-    return posted.ok || (isMessageDeleted(posted) ? false : posted)
+    const response = await this.#call({ method: 'GET', url: webhook.address(`/messages/${id}`) }, signal)
+    const result = toPostResult(response, webhook.token)
+    return result.ok || (isMessageDeleted(result) ? false : result)
   }
 
   async #call(
@@ -181,9 +185,9 @@ class DiscordClient {
   ): Promise<HttpResponse | HttpFailure> {
     const headers: Record<string, string> = { 'user-agent': USER_AGENT }
     if (call.body !== undefined) headers['content-type'] = 'application/json'
-    const answer = await httpCall({ ...call, headers, timeoutMs: this.#settings.timeout, signal })
-    if (answer.ok) this.#rateLimitedUntil = this.#now() + rateLimitDelayMs(answer)
-    return answer
+    const response = await httpCall({ ...call, headers, timeoutMs: this.#settings.timeout, signal })
+    if (response.ok) this.#rateLimitedUntil = this.#now() + rateLimitDelayMs(response)
+    return response
   }
 }
 
@@ -207,80 +211,85 @@ type DiscordResponse = {
 /**
  * Interprets the response to a post or an edit. A 200 without a message ID is a failure, because delivery is uncertain.
  */
-function toPostResult(answer: HttpResponse | HttpFailure, token: string): PostResult {
-  if (!answer.ok) return noResponseFailure(answer)
-  const said = bodyOf(answer)
-  if (answer.status !== 200) return failureFromResponse(answer, said, token)
-  if (typeof said?.id !== 'string' || !/^\d+$/.test(said.id)) {
+function toPostResult(response: HttpResponse | HttpFailure, token: string): PostResult {
+  if (!response.ok) return noResponseFailure(response)
+  const body = parseResponseBody(response)
+  if (response.status !== 200) return failureFromResponse(response, body, token)
+  if (typeof body?.id !== 'string' || !/^\d+$/.test(body.id)) {
     const sentence = 'the response (HTTP 200) is not from Discord: check the webhook URL'
     return sendFailure('malformed-answer', 'later', sentence, { mayHaveArrived: true })
   }
-  return { ok: true, id: said.id, restMs: rateLimitDelayMs(answer) }
+  return { ok: true, id: body.id, rateLimitWaitMs: rateLimitDelayMs(response) }
 }
 
 /** Interprets the response to a deletion. Returns undefined if the post no longer exists. */
-function deletionFailure(answer: HttpResponse | HttpFailure, token: string): PostFailure | undefined {
-  if (!answer.ok) return noResponseFailure(answer)
-  if (answer.status === 204) return undefined
-  const refusal = failureFromResponse(answer, bodyOf(answer), token)
-  return isMessageDeleted(refusal) ? undefined : refusal
+function deletionFailure(response: HttpResponse | HttpFailure, token: string): PostFailure | undefined {
+  if (!response.ok) return noResponseFailure(response)
+  if (response.status === 204) return undefined
+  const failure = failureFromResponse(response, parseResponseBody(response), token)
+  return isMessageDeleted(failure) ? undefined : failure
 }
 
 /** Reports whether the failure means that the message no longer exists. A missing webhook does not count. */
-function isMessageDeleted({ code, advice }: PostFailure): boolean {
-  return code === 'not-found' && advice === 'anew'
+function isMessageDeleted({ code, retryAdvice }: PostFailure): boolean {
+  return code === 'not-found' && retryAdvice === 'anew'
 }
 
 /** Returns how long to wait after this response, either because of a 429 or because the rate limit bucket is empty. */
-function rateLimitDelayMs(answer: HttpResponse): number {
-  if (answer.status === 429) return retryDelayMs(answer, bodyOf(answer))
-  const isEmpty = header(answer, 'x-ratelimit-remaining') === '0'
-  return isEmpty ? (secondsAsMs(Number(header(answer, 'x-ratelimit-reset-after') ?? 0)) ?? 0) : 0
+function rateLimitDelayMs(response: HttpResponse): number {
+  if (response.status === 429) return retryDelayMs(response, parseResponseBody(response))
+  const isEmpty = getHeader(response, 'x-ratelimit-remaining') === '0'
+  return isEmpty ? (secondsToMs(Number(getHeader(response, 'x-ratelimit-reset-after') ?? 0)) ?? 0) : 0
 }
 
-function failureFromResponse(answer: HttpResponse, said: DiscordResponse | undefined, token: string): PostFailure {
-  const code = typeof said?.code === 'number' ? said.code : undefined
-  const words = redactedExcerpt(errorTextOf(said, answer.text), [token])
-  const sentence = `the server returned HTTP ${answer.status}: ${words}`
+function failureFromResponse(response: HttpResponse, body: DiscordResponse | undefined, token: string): PostFailure {
+  const code = typeof body?.code === 'number' ? body.code : undefined
+  const excerpt = redactedExcerpt(formatErrorText(body, response.text), [token])
+  const sentence = `the server returned HTTP ${response.status}: ${excerpt}`
   if (code === ERROR_CODES.message) return sendFailure('not-found', 'anew', sentence)
   // Discord strictly limits edits of messages that are older than an hour or that other servers follow.
   if (code === ERROR_CODES.edits || code === ERROR_CODES.announced) return sendFailure('rate-limited', 'anew', sentence)
-  if (answer.status === 429) {
-    return sendFailure('rate-limited', 'later', sentence, { retryAfterMs: retryDelayMs(answer, said) })
+  if (response.status === 429) {
+    return sendFailure('rate-limited', 'later', sentence, { retryAfterMs: retryDelayMs(response, body) })
   }
   if (code === ERROR_CODES.channel)
     return sendFailure('not-found', 'never', `${sentence}: the thread does not exist in the webhook’s channel`)
   if (code === ERROR_CODES.forum || code === ERROR_CODES.archived) return sendFailure('rejected', 'never', sentence)
   // A temporarily banned IP address gets an HTML error page from the proxy in front of Discord.
-  if (answer.status === 403 && said === undefined) return sendFailure('rejected', 'later', sentence)
-  return failureFromStatus(answer, words)
+  if (response.status === 403 && body === undefined) return sendFailure('rejected', 'later', sentence)
+  return failureFromStatus(response, excerpt)
 }
 
 /**
  * Returns the retry delay. The body has fractional seconds, the header has whole seconds, and a proxy sends only the
  * header.
  */
-function retryDelayMs(answer: HttpResponse, said: DiscordResponse | undefined): number {
-  const askedMs = typeof said?.retry_after === 'number' ? secondsAsMs(said.retry_after) : undefined
-  return askedMs ?? answer.retryAfterMs ?? secondsAsMs(Number(header(answer, 'x-ratelimit-reset-after') ?? 1)) ?? 1000
+function retryDelayMs(response: HttpResponse, body: DiscordResponse | undefined): number {
+  const requestedMs = typeof body?.retry_after === 'number' ? secondsToMs(body.retry_after) : undefined
+  return (
+    requestedMs ??
+    response.retryAfterMs ??
+    secondsToMs(Number(getHeader(response, 'x-ratelimit-reset-after') ?? 1)) ??
+    1000
+  )
 }
 
-function secondsAsMs(seconds: number): number | undefined {
+function secondsToMs(seconds: number): number | undefined {
   return seconds >= 0 && seconds <= 86_400 ? Math.ceil(seconds * 1000) : undefined
 }
 
-function header({ headers }: HttpResponse, name: string): string | undefined {
+function getHeader({ headers }: HttpResponse, name: string): string | undefined {
   const value = headers[name]
   return typeof value === 'string' ? value : undefined
 }
 
-function bodyOf({ text }: HttpResponse): DiscordResponse | undefined {
+function parseResponseBody({ text }: HttpResponse): DiscordResponse | undefined {
   return parseJsonObject(text)
 }
 
-function errorTextOf(said: DiscordResponse | undefined, text: string): string {
-  if (said === undefined) return text
-  const { message, code, errors } = said as DiscordResponse & { readonly errors?: unknown }
-  const which = errors === undefined ? '' : ` ${JSON.stringify(errors)}`
-  return `${String(message)}${code === undefined ? '' : ` (${String(code)})`}${which}`
+function formatErrorText(body: DiscordResponse | undefined, text: string): string {
+  if (body === undefined) return text
+  const { message, code, errors } = body as DiscordResponse & { readonly errors?: unknown }
+  const details = errors === undefined ? '' : ` ${JSON.stringify(errors)}`
+  return `${String(message)}${code === undefined ? '' : ` (${String(code)})`}${details}`
 }

@@ -24,7 +24,7 @@ describe('the Discord rate limit', () => {
       const outcome = await send({ message, ...(progress === undefined ? {} : { progress }) }, make())
       if (outcome.ok) break
       const refusal = refusalIn(outcome)
-      expect(refusal).toMatchObject({ code: 'rate-limited', advice: 'later', mayHaveArrived: false })
+      expect(refusal).toMatchObject({ code: 'rate-limited', retryAdvice: 'later', mayHaveArrived: false })
       progress = refusal.progress
       waits.push(refusal.retryAfterMs ?? 0)
       now += refusal.retryAfterMs ?? 0

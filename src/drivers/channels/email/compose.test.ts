@@ -3,7 +3,7 @@ import { describe, expect, it } from 'vitest'
 import { parseMail } from '../../../../test/peers/mail.ts'
 import type { Message } from '../../../ports/notifier.ts'
 import { sampleAlert, sampleMessage } from '../testing/sample-message.ts'
-import { composeMail, messageIdsOf } from './compose.ts'
+import { buildMessageIds, composeMail } from './compose.ts'
 
 const ADDRESSES = { from: 'watchdog@example.org', to: ['anna@example.org', 'ben@example.net'] }
 
@@ -50,10 +50,10 @@ describe('the mail of a message', () => {
   })
 
   it('any key yields a valid Message-ID', () => {
-    const { messageId, threadId } = messageIdsOf({ key: 'a b>\r\nX: y', thread: 'ü'.repeat(400) }, 'me@example.org')
+    const { messageId, threadId } = buildMessageIds({ key: 'a b>\r\nX: y', thread: 'ü'.repeat(400) }, 'me@example.org')
     for (const id of [messageId, threadId]) expect(id).toMatch(/^<[\w-]{32,39}@example\.org>$/)
-    expect(messageIdsOf({ key: 'a>b', thread: 't' }, 'me@e.org')).not.toEqual(
-      messageIdsOf({ key: 'a<b', thread: 't' }, 'me@e.org'),
+    expect(buildMessageIds({ key: 'a>b', thread: 't' }, 'me@e.org')).not.toEqual(
+      buildMessageIds({ key: 'a<b', thread: 't' }, 'me@e.org'),
     )
   })
 })

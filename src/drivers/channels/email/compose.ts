@@ -1,8 +1,8 @@
 import { createHash } from 'node:crypto'
 import MailComposer from 'nodemailer/lib/mail-composer'
 import type { Message, MessageAlert } from '../../../ports/notifier.ts'
+import { oneLine, plainText, SEVERITY_COLOURS, severityLabel, titleLine, truncateBytes } from '../format.ts'
 import { alertLinks, linesWithoutLinks } from '../links.ts'
-import { COLOURS, oneLine, plainText, severityLabel, titleLine, truncateBytes } from '../wording.ts'
 import type { EmailSettings } from './driver.ts'
 
 /** Mail clients truncate longer subjects anyway. */
@@ -18,19 +18,19 @@ export async function composeMail(
   { from, to }: Pick<EmailSettings, 'from' | 'to'>,
   plain: boolean,
 ): Promise<Buffer> {
-  const { messageId, threadId } = messageIdsOf(message, from)
+  const { messageId, threadId } = buildMessageIds(message, from)
   const text = `${titleLine(message)}\n\n${plainText(message)}\n\n-- \n${oneLine(message.sender)}\n`
   const composer = new MailComposer({
     from: { name: oneLine(message.sender), address: from },
     to: [...to],
     subject: titleLine(message, MAX_SUBJECT_LENGTH),
     text: plain ? truncateBytes(text, MAX_PLAIN_BYTES) : text,
-    ...(plain ? {} : { html: htmlOf(message) }),
+    ...(plain ? {} : { html: renderHtml(message) }),
     messageId,
     inReplyTo: threadId,
     references: [threadId],
     date: new Date(message.createdMs),
-    headers: headersOf(message),
+    headers: buildHeaders(message),
     disableFileAccess: true,
     disableUrlAccess: true,
   })
@@ -44,7 +44,7 @@ function isUrgent({ kind, status, severity }: Message): boolean {
 }
 
 /** Returns headers that suppress auto-replies (RFC 3834), mark urgent mail (RFC 2156) and support mail filter rules. */
-function headersOf(message: Message): Record<string, string> {
+function buildHeaders(message: Message): Record<string, string> {
   const { kind, status, severity } = message
   return {
     'Auto-Submitted': 'auto-generated',
@@ -70,7 +70,7 @@ export type MessageIds = {
 }
 
 /** Returns the Message-IDs (RFC 5322, 3.6.4) of a message and its thread, in the sender's domain. */
-export function messageIdsOf({ key, thread }: Pick<Message, 'key' | 'thread'>, from: string): MessageIds {
+export function buildMessageIds({ key, thread }: Pick<Message, 'key' | 'thread'>, from: string): MessageIds {
   const domain = from.slice(from.lastIndexOf('@') + 1)
   return { messageId: `<${safeIdPart(key)}@${domain}>`, threadId: `<thread-${safeIdPart(thread)}@${domain}>` }
 }
@@ -86,21 +86,22 @@ const MUTED_STYLE = 'margin:6px 0 0;font-size:12px;opacity:.75'
  * Renders the message as HTML with inline styles and no external resources. It sets no text or background colour, so
  * that it is readable in dark mode. Only a bar beside each alert shows the severity.
  */
-function htmlOf(message: Message): string {
-  const late = message.late === undefined ? '' : `<p style="margin:0 0 12px"><em>${escapeHtml(message.late)}</em></p>`
+function renderHtml(message: Message): string {
+  const delayNote =
+    message.late === undefined ? '' : `<p style="margin:0 0 12px"><em>${escapeHtml(message.late)}</em></p>`
   return [
     '<!doctype html><html><head><meta charset="utf-8"><meta name="color-scheme" content="light dark">',
     `<meta name="supported-color-schemes" content="light dark"><title>${escapeHtml(titleLine(message))}</title></head>`,
     `<body style="margin:0;padding:12px;${FONT_STYLE}">`,
     `<h1 style="margin:0 0 12px;font-size:18px">${escapeHtml(titleLine(message))}</h1>`,
-    late,
-    ...message.alerts.map((alert) => alertHtml(alert, message)),
+    delayNote,
+    ...message.alerts.map((alert) => renderAlertHtml(alert, message)),
     `<p style="${MUTED_STYLE}">${escapeHtml(message.sender)}</p></body></html>`,
   ].join('\n')
 }
 
-function alertHtml(alert: MessageAlert, message: Message): string {
-  const colour = COLOURS[alert.status === 'resolved' ? 'resolved' : alert.severity]
+function renderAlertHtml(alert: MessageAlert, message: Message): string {
+  const colour = SEVERITY_COLOURS[alert.status === 'resolved' ? 'resolved' : alert.severity]
   const labels = Object.entries(alert.labels).map(([name, value]) => `${name}=${value}`)
   return [
     `<div style="margin:0 0 12px;padding:2px 0 2px 12px;border-left:4px solid #${colour.toString(16).padStart(6, '0')}">`,

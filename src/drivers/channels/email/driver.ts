@@ -3,7 +3,7 @@ import { InMemorySecret } from '../../../config/secret.ts'
 import { duration, networkAddress, port, secret } from '../../../config/values.ts'
 import { tlsSchema } from '../../../io/tls/pinning.ts'
 import type { ChannelDriver, ShortUrlResult } from '../../../ports/notifier.ts'
-import type { SettingsOf } from '../../../ports/settings.ts'
+import type { InferSettings } from '../../../ports/settings.ts'
 import { tryDecode } from '../addresses.ts'
 import { invalidShortUrl, parseUrlOptions, type UrlOptions } from '../short-url.ts'
 
@@ -60,7 +60,7 @@ const publicSettings = {
     .array(emailAddressSchema())
     .min(1, 'at least one address is required')
     .max(MAX_RECIPIENTS)
-    .refine((all) => new Set(all).size === all.length, 'an address is listed twice')
+    .refine((addresses) => new Set(addresses).size === addresses.length, 'an address is listed twice')
     .describe(
       'The recipients. A message counts as delivered once the server accepts it for one of them. Temporarily rejected recipients are ' +
         'retried later. Permanently rejected ones are listed in the alert’s timeline. Use a separate channel for anyone who ' +
@@ -76,9 +76,9 @@ const publicSettings = {
 const publicSchema = z.strictObject(publicSettings)
 
 /** Checks that a password comes with a user and is sent only over an encrypted connection. */
-function passwordProblem({ user, security }: z.output<typeof publicSchema>, password: boolean): string | undefined {
-  if (password !== (user !== undefined)) return 'user and password must be set together'
-  if (password && security === 'none') return 'a password is only sent over TLS: set security to starttls or tls'
+function passwordProblem({ user, security }: z.output<typeof publicSchema>, hasPassword: boolean): string | undefined {
+  if (hasPassword !== (user !== undefined)) return 'user and password must be set together'
+  if (hasPassword && security === 'none') return 'a password is only sent over TLS: set security to starttls or tls'
   return undefined
 }
 
@@ -93,7 +93,7 @@ export const schema = z
     if (message !== undefined) context.addIssue({ code: 'custom', path: ['password'], message })
   })
 
-export type EmailSettings = SettingsOf<typeof schema>
+export type EmailSettings = InferSettings<typeof schema>
 
 /** The email settings with the effective port and security mode filled in. */
 export type SmtpSettings = EmailSettings & { readonly port: number }
@@ -164,7 +164,7 @@ export function fromUrl(url: URL): ShortUrlResult<EmailSettings> {
     from: splitAddressLists(options.all('from'))[0],
     to: splitAddressLists(options.all('to')),
     helo: helo?.toLowerCase() === 'auto' ? undefined : helo,
-    ...(options.isYes('unverified', false) ? { tls: { verify: false } } : {}),
+    ...(options.getBoolean('unverified', false) ? { tls: { verify: false } } : {}),
     timeout: options.get('timeout'),
   })
   if (!parsed.success)
@@ -181,10 +181,10 @@ export function fromUrl(url: URL): ShortUrlResult<EmailSettings> {
 function securityFromUrl({ protocol, port }: URL, options: UrlOptions): string {
   if (protocol === 'smtps:') return 'tls'
   const encryption = options.get('encryption')?.toLowerCase() ?? 'auto'
-  const given = options.get('security') ?? SECURITY_BY_ENCRYPTION[encryption]
-  if (given !== undefined || encryption !== 'auto') return given ?? encryption
+  const explicitMode = options.get('security') ?? SECURITY_BY_ENCRYPTION[encryption]
+  if (explicitMode !== undefined || encryption !== 'auto') return explicitMode ?? encryption
   if (Number(port) === TLS_PORT) return 'tls'
-  return options.isYes('starttls', true) === false ? 'none' : 'starttls'
+  return options.getBoolean('starttls', true) === false ? 'none' : 'starttls'
 }
 
 /**
@@ -192,5 +192,5 @@ function securityFromUrl({ protocol, port }: URL, options: UrlOptions): string {
  * signs.
  */
 function splitAddressLists(lists: readonly string[]): string[] {
-  return lists.flatMap((list) => list.split(',')).map((one) => one.trim().replaceAll(' ', '+'))
+  return lists.flatMap((list) => list.split(',')).map((address) => address.trim().replaceAll(' ', '+'))
 }

@@ -162,7 +162,10 @@ describe('delivery', () => {
 
   it('the remaining recipients get the mail once the server is back', async () => {
     const progress = '["ben@example.org"]'
-    expect(await send(await closedPort(), 'none', { progress })).toMatchObject({ code: 'unreachable', advice: 'later' })
+    expect(await send(await closedPort(), 'none', { progress })).toMatchObject({
+      code: 'unreachable',
+      retryAdvice: 'later',
+    })
   })
 
   it('a mail is delivered through a server without SMTP extensions', async () => {
@@ -207,7 +210,7 @@ describe('certificate verification', () => {
       expect(failure(await send(server.port, security, { tls, ...login }))).toMatchObject({
         ok: false,
         code: 'tls',
-        advice: 'later',
+        retryAdvice: 'later',
         mayHaveArrived: false,
       })
     }
@@ -217,7 +220,7 @@ describe('certificate verification', () => {
 
   it('nothing is sent to a server that does not offer STARTTLS', async () => {
     const server = await mailServer('none')
-    expect(failure(await send(server.port, 'starttls', login))).toMatchObject({ code: 'tls', advice: 'later' })
+    expect(failure(await send(server.port, 'starttls', login))).toMatchObject({ code: 'tls', retryAdvice: 'later' })
     expect([server.logins, server.mails]).toEqual([[], []])
   })
 
@@ -232,24 +235,44 @@ describe('certificate verification', () => {
 
 describe('rejections', () => {
   const cases: [string, Manners, Try, object][] = [
-    ['too busy', { connect: () => [421, '4.3.2 come back'] }, {}, { code: 'server-error', advice: 'later' }],
-    ['to everybody', { connect: () => [554, 'go away'] }, {}, { code: 'server-error', advice: 'later' }],
-    ['to the login', { login: () => [535, '5.7.8 no'] }, login, { code: 'credentials-refused', advice: 'later' }],
-    ['to the login now', { login: () => [454, '4.7.0 later'] }, login, { code: 'server-error', advice: 'later' }],
-    ['to the sender now', { sender: () => [451, '4.3.0 x'] }, {}, { code: 'server-error', advice: 'later' }],
-    ['to the sender', { sender: () => [550, '5.7.1 not you'] }, {}, { code: 'rejected', advice: 'never' }],
-    ['before a login', { sender: () => [530, '5.7.0 login'] }, {}, { code: 'credentials-refused', advice: 'later' }],
-    ['out of order', { sender: () => [503, '5.5.1 what?'] }, {}, { code: 'server-error', advice: 'later' }],
-    ['to all recipients now', { recipient: () => [450, '4.2.0 gray'] }, {}, { code: 'server-error', advice: 'later' }],
-    ['to all recipients', { recipient: () => [550, '5.1.1 who?'] }, {}, { code: 'rejected', advice: 'never' }],
-    ['to so many', { recipient: () => [552, 'too many'] }, {}, { code: 'server-error', advice: 'later' }],
-    ['to our greeting', { recipient: () => [504, 'Helo refused'] }, {}, { code: 'server-error', advice: 'later' }],
-    ['to our address', { recipient: () => [554, 'Client host x'] }, {}, { code: 'server-error', advice: 'later' }],
-    ['to the mail now', { data: () => [452, '4.3.1 disk'] }, {}, { code: 'server-error', advice: 'later' }],
-    ['to the mail', { data: () => [554, '5.7.1 spam'] }, {}, { code: 'rejected', advice: 'plain' }],
-    ['to the plain mail', { data: () => [554, '5.7.1 spam'] }, { plain: true }, { code: 'rejected', advice: 'never' }],
-    ['to its size', { data: () => [552, '5.3.4 big'] }, {}, { code: 'too-large', advice: 'plain' }],
-    ['to the size of the plain', { data: () => [552, 'big'] }, { plain: true }, { code: 'too-large', advice: 'never' }],
+    ['too busy', { connect: () => [421, '4.3.2 come back'] }, {}, { code: 'server-error', retryAdvice: 'later' }],
+    ['to everybody', { connect: () => [554, 'go away'] }, {}, { code: 'server-error', retryAdvice: 'later' }],
+    ['to the login', { login: () => [535, '5.7.8 no'] }, login, { code: 'credentials-refused', retryAdvice: 'later' }],
+    ['to the login now', { login: () => [454, '4.7.0 later'] }, login, { code: 'server-error', retryAdvice: 'later' }],
+    ['to the sender now', { sender: () => [451, '4.3.0 x'] }, {}, { code: 'server-error', retryAdvice: 'later' }],
+    ['to the sender', { sender: () => [550, '5.7.1 not you'] }, {}, { code: 'rejected', retryAdvice: 'never' }],
+    [
+      'before a login',
+      { sender: () => [530, '5.7.0 login'] },
+      {},
+      { code: 'credentials-refused', retryAdvice: 'later' },
+    ],
+    ['out of order', { sender: () => [503, '5.5.1 what?'] }, {}, { code: 'server-error', retryAdvice: 'later' }],
+    [
+      'to all recipients now',
+      { recipient: () => [450, '4.2.0 gray'] },
+      {},
+      { code: 'server-error', retryAdvice: 'later' },
+    ],
+    ['to all recipients', { recipient: () => [550, '5.1.1 who?'] }, {}, { code: 'rejected', retryAdvice: 'never' }],
+    ['to so many', { recipient: () => [552, 'too many'] }, {}, { code: 'server-error', retryAdvice: 'later' }],
+    ['to our greeting', { recipient: () => [504, 'Helo refused'] }, {}, { code: 'server-error', retryAdvice: 'later' }],
+    ['to our address', { recipient: () => [554, 'Client host x'] }, {}, { code: 'server-error', retryAdvice: 'later' }],
+    ['to the mail now', { data: () => [452, '4.3.1 disk'] }, {}, { code: 'server-error', retryAdvice: 'later' }],
+    ['to the mail', { data: () => [554, '5.7.1 spam'] }, {}, { code: 'rejected', retryAdvice: 'plain' }],
+    [
+      'to the plain mail',
+      { data: () => [554, '5.7.1 spam'] },
+      { plain: true },
+      { code: 'rejected', retryAdvice: 'never' },
+    ],
+    ['to its size', { data: () => [552, '5.3.4 big'] }, {}, { code: 'too-large', retryAdvice: 'plain' }],
+    [
+      'to the size of the plain',
+      { data: () => [552, 'big'] },
+      { plain: true },
+      { code: 'too-large', retryAdvice: 'never' },
+    ],
   ]
   it.each(cases)('an SMTP rejection is classified: %s', async (_, manners, own, expected) => {
     for (const more of [{}, { hidePIPELINING: true }]) {
@@ -264,21 +287,24 @@ describe('rejections', () => {
   it('a mail is retried if some recipients are rejected temporarily and the others permanently', async () => {
     const manners: Manners = { recipient: (to) => (to.startsWith('anna') ? [450, '4.2.0 gray'] : [550, '5.1.1 who?']) }
     const server = await mailServer('none', manners)
-    expect(await send(server.port, 'none')).toMatchObject({ code: 'server-error', advice: 'later' })
+    expect(await send(server.port, 'none')).toMatchObject({ code: 'server-error', retryAdvice: 'later' })
   })
 
   it('a mail above the announced size limit is reported as too large', async () => {
     const server = await mailServer('none', {}, { size: 1_000 })
     const sentence = 'the message exceeds the mail server’s size limit of 1,000 bytes'
-    expect(await send(server.port, 'none')).toMatchObject({ code: 'too-large', advice: 'plain', sentence })
+    expect(await send(server.port, 'none')).toMatchObject({ code: 'too-large', retryAdvice: 'plain', sentence })
     expect(await send(server.port, 'none', { plain: true })).toMatchObject({ ok: true })
     const small = await mailServer('none', {}, { size: 100 })
-    expect(await send(small.port, 'none', { plain: true })).toMatchObject({ code: 'too-large', advice: 'never' })
+    expect(await send(small.port, 'none', { plain: true })).toMatchObject({ code: 'too-large', retryAdvice: 'never' })
   })
 
   it('a server without AUTH is reported as rejecting the credentials', async () => {
     const server = await mailServer('starttls', {}, { disabledCommands: ['AUTH'] })
-    expect(await send(server.port, 'starttls', login)).toMatchObject({ code: 'credentials-refused', advice: 'later' })
+    expect(await send(server.port, 'starttls', login)).toMatchObject({
+      code: 'credentials-refused',
+      retryAdvice: 'later',
+    })
   })
 
   it('a password that the server echoes is redacted', async () => {
@@ -296,7 +322,7 @@ describe('server failures', () => {
   it('a closed SMTP port is reported as unreachable', async () => {
     expect(await send(await closedPort(), 'none')).toMatchObject({
       code: 'unreachable',
-      advice: 'later',
+      retryAdvice: 'later',
       mayHaveArrived: false,
       sentence: 'the mail server is unreachable (ECONNREFUSED), while connecting',
     })
@@ -308,16 +334,16 @@ describe('server failures', () => {
     ['after its greeting', '220 hello\r\n'],
   ])('a server that hangs up %s is reported as unreachable', async (_, greeting) => {
     const { port } = await raw((socket) => (greeting === undefined ? socket.end() : socket.end(greeting)))
-    expect(await send(port, 'none')).toMatchObject({ code: 'unreachable', advice: 'later', mayHaveArrived: false })
+    expect(await send(port, 'none')).toMatchObject({ code: 'unreachable', retryAdvice: 'later', mayHaveArrived: false })
   })
 
   it('a server that does not speak SMTP is a retryable failure', async () => {
     const { port } = await raw((socket) => socket.end('SSH-2.0-OpenSSH_9.2\r\n'))
-    expect(await send(port, 'none')).toMatchObject({ ok: false, advice: 'later', mayHaveArrived: false })
+    expect(await send(port, 'none')).toMatchObject({ ok: false, retryAdvice: 'later', mayHaveArrived: false })
     const endless = await raw((socket) => {
       socket.write('220 '.padEnd(2_000_000, 'x'))
     })
-    expect(await send(endless.port, 'none')).toMatchObject({ code: 'malformed-answer', advice: 'later' })
+    expect(await send(endless.port, 'none')).toMatchObject({ code: 'malformed-answer', retryAdvice: 'later' })
   })
 
   it.each([
@@ -330,7 +356,7 @@ describe('server failures', () => {
       const server = await mailServer('starttls', manners)
       expect(await send(server.port, 'starttls')).toMatchObject({
         code: 'unreachable',
-        advice: 'later',
+        retryAdvice: 'later',
         mayHaveArrived,
       })
     },
@@ -344,7 +370,7 @@ describe('server failures', () => {
   ])('a server that hangs %s causes a timeout', async (_, manners: Manners, mayHaveArrived) => {
     const server = await mailServer('starttls', manners)
     const outcome = failure(await send(server.port, 'starttls', { ...login, timeout: 500 }))
-    expect(outcome).toMatchObject({ code: 'timeout', advice: 'later', mayHaveArrived })
+    expect(outcome).toMatchObject({ code: 'timeout', retryAdvice: 'later', mayHaveArrived })
     await expect.poll(() => server.open).toBe(0)
   })
 
@@ -397,7 +423,7 @@ describe('a missing password', () => {
     const password = new Secret({ file: join(directory, 'none') })
     expect(await send(1, 'starttls', { user: 'watchdog', password })).toMatchObject({
       code: 'secret-missing',
-      advice: 'later',
+      retryAdvice: 'later',
       sentence: expect.stringContaining('cannot be read (ENOENT)'),
     })
   })

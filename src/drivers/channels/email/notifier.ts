@@ -3,12 +3,12 @@ import { connect, type Socket } from 'node:net'
 import { Readable } from 'node:stream'
 import { TLSSocket } from 'node:tls'
 import SMTPConnection from 'nodemailer/lib/smtp-connection'
+import { formatDurationText } from '../../../core/format.ts'
 import { parseJson } from '../../../core/json.ts'
-import { durationText } from '../../../core/phrase.ts'
 import { loadPin, type Pin } from '../../../io/tls/pinning.ts'
 import type { Notifier, SendOutcome, SendRequest } from '../../../ports/notifier.ts'
 import { catchMissingSecret, redactedExcerpt, sendFailure } from '../outcome.ts'
-import { composeMail, messageIdsOf } from './compose.ts'
+import { buildMessageIds, composeMail } from './compose.ts'
 import type { SmtpSettings } from './driver.ts'
 
 /** Sends each message to all recipients over a new SMTP connection. All attempts use the same Message-ID. */
@@ -29,25 +29,25 @@ export class EmailNotifier implements Notifier {
   send({ message, plain, progress }: SendRequest, signal: AbortSignal): Promise<SendOutcome> {
     return catchMissingSecret(async () => {
       const settings = this.#settings
-      const left = remainingRecipients(progress)
-      const to = settings.to.filter((address) => left?.includes(address) ?? true)
+      const pendingRecipients = remainingRecipients(progress)
+      const to = settings.to.filter((address) => pendingRecipients?.includes(address) ?? true)
       if (to.length === 0) return { ok: true }
-      const login = loginOf(settings)
+      const login = toLogin(settings)
       const bytes = await composeMail(message, settings, plain)
-      const ended = await runSmtpSession({ ...settings, to }, login, bytes, signal)
+      const result = await runSmtpSession({ ...settings, to }, login, bytes, signal)
       const secrets = login === undefined ? [] : passwordEncodings(login)
       // If all remaining recipients are rejected, that is a failure only if no recipient got the message earlier.
-      const refused = ended.ok || left !== undefined ? ended.refused : undefined
+      const refused = result.ok || pendingRecipients !== undefined ? result.refused : undefined
       if (refused === undefined)
-        return classifySmtpFailure(ended as SmtpFailure, { plain, timeoutMs: settings.timeout, secrets })
+        return classifySmtpFailure(result as SmtpFailure, { plain, timeoutMs: settings.timeout, secrets })
       const note = describeRejectedRecipients(refused, settings.to.length, secrets)
-      const again = refused.filter(({ reply }) => isTemporary(reply)).map(({ recipient }) => recipient)
-      const { messageId } = messageIdsOf(message, settings.from)
+      const retryRecipients = refused.filter(({ reply }) => isTemporary(reply)).map(({ recipient }) => recipient)
+      const { messageId } = buildMessageIds(message, settings.from)
       return {
         ok: true,
         ref: messageId,
         note,
-        ...(again.length === 0 ? {} : { rest: JSON.stringify(again) }),
+        ...(retryRecipients.length === 0 ? {} : { rest: JSON.stringify(retryRecipients) }),
       }
     })
   }
@@ -63,7 +63,7 @@ function remainingRecipients(progress: string | undefined): readonly string[] | 
   return Array.isArray(found) ? found : undefined
 }
 
-function loginOf({ user, password }: SmtpSettings): Login | undefined {
+function toLogin({ user, password }: SmtpSettings): Login | undefined {
   return user === undefined || password === undefined ? undefined : { user, pass: password.reveal() }
 }
 
@@ -87,42 +87,42 @@ async function runSmtpSession(
   message: Buffer,
   signal: AbortSignal,
 ): Promise<SmtpSuccess | SmtpFailure> {
-  const at = { stage: 'connect' as Stage, handed: false }
+  const progress = { stage: 'connect' as SmtpStage, isBodySent: false }
   const pin = settings.tls === undefined || settings.security === 'none' ? undefined : loadPin(settings.tls)
-  if (pin?.ok === false) return { ok: false, ...at, why: 'untrusted', sentence: pin.sentence }
-  const late = new AbortController()
-  const clock = setTimeout(() => late.abort(), settings.timeout)
-  const stop = AbortSignal.any([signal, late.signal])
+  if (pin?.ok === false) return { ok: false, ...progress, why: 'untrusted', sentence: pin.sentence }
+  const timeoutController = new AbortController()
+  const timer = setTimeout(() => timeoutController.abort(), settings.timeout)
+  const abortSignal = AbortSignal.any([signal, timeoutController.signal])
   let socket: Socket | undefined
-  let server: SmtpSession | undefined
+  let session: SmtpSession | undefined
   try {
     // There must be no `await` between the socket connecting and the library taking it over.
     socket = connect({ host: settings.host, port: settings.port })
-    await once(socket, 'connect', { signal: stop })
-    at.stage = 'greeting'
-    server = new SmtpSession(socket, settings, pin?.pin, stop)
-    await server.greet()
-    const refusal = server.refusal()
-    if (refusal !== undefined) return { ok: false, ...at, why: 'untrusted', sentence: refusal }
+    await once(socket, 'connect', { signal: abortSignal })
+    progress.stage = 'greeting'
+    session = new SmtpSession(socket, settings, pin?.pin, abortSignal)
+    await session.greet()
+    const refusal = session.refusal()
+    if (refusal !== undefined) return { ok: false, ...progress, why: 'untrusted', sentence: refusal }
     if (login !== undefined) {
-      at.stage = 'login'
-      await server.login(login)
+      progress.stage = 'login'
+      await session.login(login)
     }
-    at.stage = 'envelope'
-    const taken = await server.send(settings, message, () => {
-      at.stage = 'body'
-      at.handed = true
+    progress.stage = 'envelope'
+    const result = await session.send(settings, message, () => {
+      progress.stage = 'body'
+      progress.isBodySent = true
     })
-    server.sendQuit()
-    return taken
+    session.sendQuit()
+    return result
   } catch (error) {
-    if (signal.aborted) return { ok: false, ...at, why: 'stopped' }
-    if (late.signal.aborted) return { ok: false, ...at, why: 'timeout' }
-    return toSmtpFailure(error, at)
+    if (signal.aborted) return { ok: false, ...progress, why: 'stopped' }
+    if (timeoutController.signal.aborted) return { ok: false, ...progress, why: 'timeout' }
+    return toSmtpFailure(error, progress)
   } finally {
-    clearTimeout(clock)
-    if (server === undefined) socket?.destroy()
-    else server.close()
+    clearTimeout(timer)
+    if (session === undefined) socket?.destroy()
+    else session.close()
   }
 }
 
@@ -134,7 +134,7 @@ class SmtpSession {
   readonly #failure = Promise.withResolvers<never>()
   #hasQuit = false
 
-  constructor(socket: Socket, settings: SmtpSettings, pin: Pin | undefined, stop: AbortSignal) {
+  constructor(socket: Socket, settings: SmtpSettings, pin: Pin | undefined, abortSignal: AbortSignal) {
     const { host, helo, timeout, security } = settings
     this.#encrypted = security !== 'none'
     this.#pin = pin
@@ -158,7 +158,7 @@ class SmtpSession {
     // After a 421, `end` fires just before the more informative error of the current step, so this rejection is
     // deferred.
     this.#connection.once('end', () => setImmediate(() => reject(Object.assign(new Error(), { code: 'ECONNECTION' }))))
-    stop.addEventListener('abort', () => reject(stop.reason), { once: true })
+    abortSignal.addEventListener('abort', () => reject(abortSignal.reason), { once: true })
   }
 
   /** Runs the session up to the EHLO response, over TLS if configured. No secrets have been sent at that point. */
@@ -183,8 +183,8 @@ class SmtpSession {
    * Sends the mail. The callback `begun` runs once the server has accepted the envelope and the whole body is being
    * written.
    */
-  async send({ from, to }: SmtpSettings, message: Buffer, begun: () => void): Promise<SmtpSuccess> {
-    const body = Readable.from(bodyWithCallback(message, begun), { objectMode: false })
+  async send({ from, to }: SmtpSettings, message: Buffer, onBodyStart: () => void): Promise<SmtpSuccess> {
+    const body = Readable.from(bodyWithCallback(message, onBodyStart), { objectMode: false })
     const envelope = { from, to: [...to], size: message.length }
     const info = await this.#runStep<SMTPConnection.SentMessageInfo | undefined>((done) =>
       this.#connection.send(envelope, body, (error, result) => done(error, result)),
@@ -218,22 +218,22 @@ class SmtpSession {
   }
 }
 
-function* bodyWithCallback(message: Buffer, begun: () => void): Generator<Buffer> {
-  begun()
+function* bodyWithCallback(message: Buffer, onBodyStart: () => void): Generator<Buffer> {
+  onBodyStart()
   yield message
 }
 
 /** The stages of an SMTP session. */
 export const SMTP_STAGES = ['connect', 'greeting', 'login', 'envelope', 'body'] as const
-type Stage = (typeof SMTP_STAGES)[number]
+type SmtpStage = (typeof SMTP_STAGES)[number]
 
 /** The details of a failed SMTP session. The reply comes from the server and is untrusted. */
 type SmtpFailure = {
   readonly ok: false
-  readonly stage: Stage
+  readonly stage: SmtpStage
   readonly why: 'stopped' | 'timeout' | 'untrusted' | 'broken'
   /** Whether the whole body was sent, including the terminating dot. */
-  readonly handed: boolean
+  readonly isBodySent: boolean
   /** The error code from the system or the SMTP library, such as ECONNREFUSED or EAUTH. */
   readonly code?: string
   /** The server's reply, if a reply ended the session. */
@@ -271,14 +271,14 @@ type LibraryError = {
   readonly syscall?: string
 }
 
-function toSmtpFailure(error: unknown, at: Pick<SmtpFailure, 'stage' | 'handed'>): SmtpFailure {
+function toSmtpFailure(error: unknown, progress: Pick<SmtpFailure, 'stage' | 'isBodySent'>): SmtpFailure {
   const { message, code, originalCode, response, responseCode, command, rejectedErrors, syscall } =
     error as LibraryError
   const maxBytes = code === 'EMESSAGE' ? /larger than allowed (\d+)/.exec(message ?? '')?.[1] : undefined
   return {
     ok: false,
     why: code === 'ETIMEDOUT' && syscall === undefined ? 'timeout' : 'broken',
-    ...at,
+    ...progress,
     code: originalCode ?? code,
     ...(typeof response === 'string' ? { reply: response } : {}),
     ...(typeof responseCode === 'number' ? { replyCode: responseCode } : {}),
@@ -295,7 +295,7 @@ const TLS_ERROR_PATTERN = /^(?:ETLS|ERR_TLS|ERR_SSL|CERT_|UNABLE_TO|DEPTH_ZERO|S
 const AUTH_REPLY_CODES = new Set([530, 534, 535, 538])
 /** Matches Postfix and Exim replies that reject the client's HELO name or IP address rather than the message. */
 const CLIENT_REJECTED_PATTERN = /\b(?:helo|ehlo|client host)\b/i
-const STAGE_PHRASES: Readonly<Record<Stage, string>> = {
+const STAGE_PHRASES: Readonly<Record<SmtpStage, string>> = {
   connect: 'while connecting',
   greeting: 'before the greeting',
   login: 'during the login',
@@ -304,28 +304,30 @@ const STAGE_PHRASES: Readonly<Record<Stage, string>> = {
 }
 
 /** The parameters of a delivery attempt, and the secrets to redact from the server's replies. */
-export type Attempt = { readonly plain: boolean; readonly timeoutMs: number; readonly secrets: readonly string[] }
+export type SmtpAttempt = { readonly plain: boolean; readonly timeoutMs: number; readonly secrets: readonly string[] }
 
 /**
  * Classifies a failed session. A 4yz reply is retried. A 5yz reply is permanent (RFC 5321, 4.2.1) only if it rejects
  * the message itself, because a login, greeting or certificate problem can be fixed while messages are queued.
  */
-function classifySmtpFailure(trouble: SmtpFailure, tried: Attempt): SendFailure {
-  const { stage, why, handed, replyCode } = trouble
-  const arrived = { mayHaveArrived: handed }
-  if (why === 'stopped') return sendFailure('aborted', 'later', 'sending was cancelled', arrived)
+function classifySmtpFailure(failure: SmtpFailure, attempt: SmtpAttempt): SendFailure {
+  const { stage, why, isBodySent, replyCode } = failure
+  const arrival = { mayHaveArrived: isBodySent }
+  if (why === 'stopped') return sendFailure('aborted', 'later', 'sending was cancelled', arrival)
   if (why === 'timeout') {
-    const sentence = `the mail server timed out after ${durationText(tried.timeoutMs)}, ${STAGE_PHRASES[stage]}`
-    return sendFailure('timeout', 'later', sentence, arrived)
+    const sentence = `the mail server timed out after ${formatDurationText(attempt.timeoutMs)}, ${STAGE_PHRASES[stage]}`
+    return sendFailure('timeout', 'later', sentence, arrival)
   }
   if (why === 'untrusted')
-    return sendFailure('tls', 'later', trouble.sentence ?? 'the mail server’s certificate is not trusted')
-  return replyCode === undefined ? classifyConnectionError(trouble, tried) : classifyReply(replyCode, trouble, tried)
+    return sendFailure('tls', 'later', failure.sentence ?? 'the mail server’s certificate is not trusted')
+  return replyCode === undefined
+    ? classifyConnectionError(failure, attempt)
+    : classifyReply(replyCode, failure, attempt)
 }
 
 function classifyConnectionError(
-  { stage, code = 'UNKNOWN', handed, maxBytes }: SmtpFailure,
-  { plain }: Attempt,
+  { stage, code = 'UNKNOWN', isBodySent, maxBytes }: SmtpFailure,
+  { plain }: SmtpAttempt,
 ): SendFailure {
   if (TLS_ERROR_PATTERN.test(code))
     return sendFailure('tls', 'later', `the secure connection to the mail server failed (${code})`)
@@ -338,37 +340,40 @@ function classifyConnectionError(
     return sendFailure('too-large', plain ? 'never' : 'plain', `the message exceeds the mail server’s size limit${max}`)
   }
   if (code === 'EPROTOCOL') {
-    return sendFailure('malformed-answer', 'later', 'the mail server does not speak SMTP', { mayHaveArrived: handed })
+    return sendFailure('malformed-answer', 'later', 'the mail server does not speak SMTP', {
+      mayHaveArrived: isBodySent,
+    })
   }
   const sentence = stage === 'connect' ? 'the mail server is unreachable' : 'the mail server closed the connection'
   return sendFailure('unreachable', 'later', `${sentence} (${code}), ${STAGE_PHRASES[stage]}`, {
-    mayHaveArrived: handed,
+    mayHaveArrived: isBodySent,
   })
 }
 
 function classifyReply(
   replyCode: number,
   { stage, reply = '', command }: SmtpFailure,
-  { plain, secrets }: Attempt,
+  { plain, secrets }: SmtpAttempt,
 ): SendFailure {
-  const said = `the mail server replied ${redactedExcerpt(reply, secrets)}`
-  const degrade = plain ? 'never' : 'plain'
-  if (command === 'STARTTLS') return sendFailure('tls', 'later', `STARTTLS is not available: ${said}`)
-  if (stage === 'login') return sendFailure(replyCode < 500 ? 'server-error' : 'credentials-refused', 'later', said)
-  if (stage === 'connect' || stage === 'greeting' || replyCode < 500) return sendFailure('server-error', 'later', said)
+  const message = `the mail server replied ${redactedExcerpt(reply, secrets)}`
+  const fallbackAdvice = plain ? 'never' : 'plain'
+  if (command === 'STARTTLS') return sendFailure('tls', 'later', `STARTTLS is not available: ${message}`)
+  if (stage === 'login') return sendFailure(replyCode < 500 ? 'server-error' : 'credentials-refused', 'later', message)
+  if (stage === 'connect' || stage === 'greeting' || replyCode < 500)
+    return sendFailure('server-error', 'later', message)
   // Many mail servers do not reject a HELO name until the first RCPT TO command.
-  if (CLIENT_REJECTED_PATTERN.test(reply)) return sendFailure('server-error', 'later', said)
-  if (AUTH_REPLY_CODES.has(replyCode)) return sendFailure('credentials-refused', 'later', said)
+  if (CLIENT_REJECTED_PATTERN.test(reply)) return sendFailure('server-error', 'later', message)
+  if (AUTH_REPLY_CODES.has(replyCode)) return sendFailure('credentials-refused', 'later', message)
   // A 503 means that the session was in the wrong state, which a new session will fix.
-  if (replyCode === 503) return sendFailure('server-error', 'later', said)
+  if (replyCode === 503) return sendFailure('server-error', 'later', message)
   if (replyCode === 552 || /^\d{3}[ -]5\.(?:2\.3|3\.4)\b/.test(reply)) {
     // In reply to RCPT TO, 552 is the obsolete form of 452 (RFC 5321, 4.5.3.1.10).
-    if (command === 'RCPT TO' && replyCode === 552) return sendFailure('server-error', 'later', said)
-    return sendFailure('too-large', degrade, said)
+    if (command === 'RCPT TO' && replyCode === 552) return sendFailure('server-error', 'later', message)
+    return sendFailure('too-large', fallbackAdvice, message)
   }
   // A rejection after the body has been sent is about the content. An earlier rejection is about the sender or the
   // recipients.
-  return sendFailure('rejected', stage === 'body' ? degrade : 'never', said)
+  return sendFailure('rejected', stage === 'body' ? fallbackAdvice : 'never', message)
 }
 
 /**
@@ -381,13 +386,13 @@ function isTemporary(reply: string): boolean {
 
 /** Returns a note that lists the recipients that the server rejected. */
 function describeRejectedRecipients(
-  refusals: readonly RejectedRecipient[],
-  all: number,
+  rejections: readonly RejectedRecipient[],
+  total: number,
   secrets: readonly string[],
 ): string | undefined {
-  const [first] = refusals
+  const [first] = rejections
   if (first === undefined) return undefined
-  const whom = refusals.map(({ recipient }) => recipient).join(', ')
-  const forNow = refusals.every(({ reply }) => isTemporary(reply)) ? ' for now' : ''
-  return `${refusals.length} of ${all} ${all === 1 ? 'recipient' : 'recipients'} ${refusals.length === 1 ? 'was' : 'were'} refused${forNow} (${whom}): ${redactedExcerpt(first.reply, secrets)}`
+  const recipientList = rejections.map(({ recipient }) => recipient).join(', ')
+  const temporarySuffix = rejections.every(({ reply }) => isTemporary(reply)) ? ' for now' : ''
+  return `${rejections.length} of ${total} ${total === 1 ? 'recipient' : 'recipients'} ${rejections.length === 1 ? 'was' : 'were'} refused${temporarySuffix} (${recipientList}): ${redactedExcerpt(first.reply, secrets)}`
 }

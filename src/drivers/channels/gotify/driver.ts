@@ -3,7 +3,7 @@ import { InMemorySecret } from '../../../config/secret.ts'
 import { duration, secret } from '../../../config/values.ts'
 import { tlsSchema } from '../../../io/tls/pinning.ts'
 import type { ChannelDriver, ShortUrlResult } from '../../../ports/notifier.ts'
-import type { SettingsOf } from '../../../ports/settings.ts'
+import type { InferSettings } from '../../../ports/settings.ts'
 import { serverUrlSchema, tryDecode } from '../addresses.ts'
 import { parseUrlOptions } from '../short-url.ts'
 
@@ -19,7 +19,7 @@ export const schema = z.strictObject({
   timeout: duration(100, 60_000).prefault('10s').describe('The timeout for sending one message.'),
 })
 
-export type GotifySettings = SettingsOf<typeof schema>
+export type GotifySettings = InferSettings<typeof schema>
 
 const URL_FORMAT = 'gotify://HOST/TOKEN, with any base path before the token, and ?disabletls=yes for plain HTTP'
 
@@ -42,19 +42,19 @@ export const gotifyDriver = {
 } satisfies ChannelDriver<GotifySettings>
 
 function fromUrl(url: URL): ShortUrlResult<GotifySettings> {
-  const wrong = (why: string) => ({ ok: false, sentence: `${why}; expected ${URL_FORMAT}` }) as const
+  const invalid = (reason: string) => ({ ok: false, sentence: `${reason}; expected ${URL_FORMAT}` }) as const
   const segments = url.pathname.split('/').filter((segment) => segment !== '')
   const token = tryDecode(segments.at(-1) ?? '')
   const options = parseUrlOptions(url, URL_PARAMETER_ALIASES, IGNORED_URL_PARAMETERS)
-  if (url.host === '') return wrong('the host is missing')
-  if (url.username !== '' || url.password !== '') return wrong('the URL cannot contain a user or password')
-  if (token === undefined || !/^[\x21-\x7e]{1,200}$/.test(token)) return wrong('the path must end with the token')
-  if (options === undefined) return wrong('the only supported query parameters are disabletls and insecureskipverify')
-  const isPlain = options.isYes('disabletls', false)
-  const skipsVerification = options.isYes('insecureskipverify', false)
-  if (isPlain === undefined) return wrong('disabletls must be yes or no')
-  if (skipsVerification === undefined) return wrong('insecureskipverify must be yes or no')
-  const scheme = isPlain ? 'http' : 'https'
+  if (url.host === '') return invalid('the host is missing')
+  if (url.username !== '' || url.password !== '') return invalid('the URL cannot contain a user or password')
+  if (token === undefined || !/^[\x21-\x7e]{1,200}$/.test(token)) return invalid('the path must end with the token')
+  if (options === undefined) return invalid('the only supported query parameters are disabletls and insecureskipverify')
+  const disablesTls = options.getBoolean('disabletls', false)
+  const skipsVerification = options.getBoolean('insecureskipverify', false)
+  if (disablesTls === undefined) return invalid('disabletls must be yes or no')
+  if (skipsVerification === undefined) return invalid('insecureskipverify must be yes or no')
+  const scheme = disablesTls ? 'http' : 'https'
   const server = [`${scheme}://${url.host}`, ...segments.slice(0, -1)].join('/')
   const tls = skipsVerification ? { tls: { verify: false } as const } : {}
   return { ok: true, settings: { server, token: new InMemorySecret(token), ...tls, timeout: 10_000 } }

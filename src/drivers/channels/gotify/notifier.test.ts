@@ -124,7 +124,7 @@ describe('a message of several posts', () => {
       stop()
     })
     const outcome = expectFailure(await send(rich(many)))
-    expect(outcome).toMatchObject({ code: 'server-error', advice: 'later' })
+    expect(outcome).toMatchObject({ code: 'server-error', retryAdvice: 'later' })
     expect(manners.messages).toHaveLength(1)
     expect(await send({ ...rich(many), progress: outcome.progress ?? '' })).toMatchObject({ ok: true })
     expect(manners.messages.map(({ priority }) => priority)).toEqual([8, ...manners.messages.slice(1).map(() => 2)])
@@ -134,11 +134,11 @@ describe('a message of several posts', () => {
 })
 
 describe('server failures', () => {
-  it.each(FAULTS)('the Gotify fault $mode is classified', async ({ mode, code, advice, mayHaveArrived }) => {
+  it.each(FAULTS)('the Gotify fault $mode is classified', async ({ mode, code, retryAdvice, mayHaveArrived }) => {
     const { server, manners, send } = await lab({}, { timeout: mode === 'hang' ? 200 : 20_000 })
     server.mode = mode
     const outcome = expectFailure(await send(rich()))
-    expect(outcome).toMatchObject({ code, advice, mayHaveArrived })
+    expect(outcome).toMatchObject({ code, retryAdvice, mayHaveArrived })
     expect(outcome.retryAfterMs).toBe(mode === 'ratelimit' ? 2000 : undefined)
     expect(JSON.stringify(outcome)).not.toContain(TOKEN)
     expect(manners.messages).toHaveLength(mode === 'lost' ? 1 : 0)
@@ -147,7 +147,7 @@ describe('server failures', () => {
   it('a slow Gotify response is awaited', async () => {
     const { server, send } = await lab()
     server.mode = 'slow'
-    server.slowMs = 50
+    server.responseDelayMs = 50
     expect(await send(rich())).toMatchObject({ ok: true })
   })
 
@@ -155,14 +155,14 @@ describe('server failures', () => {
     for (const token of ['client', 'nobody']) {
       const { send } = await lab({ clientToken: 'client' }, { token: new InMemorySecret(token) })
       const outcome = expectFailure(await send(rich()))
-      expect(outcome).toMatchObject({ code: 'credentials-refused', advice: 'never' })
+      expect(outcome).toMatchObject({ code: 'credentials-refused', retryAdvice: 'never' })
       expect(outcome.sentence).toMatch(/to access this api$/)
     }
   })
 
   it('nothing is sent to Gotify while the token is unreadable', async () => {
     const { send, server } = await lab({}, { token: new Secret({ file: '/nowhere/token' }) })
-    expect(await send(rich())).toMatchObject({ code: 'secret-missing', advice: 'later' })
+    expect(await send(rich())).toMatchObject({ code: 'secret-missing', retryAdvice: 'later' })
     expect(server.requests).toEqual([])
   })
 })

@@ -3,6 +3,7 @@ import { parseJsonObject } from '../../../core/json.ts'
 import { type HttpCall, type HttpResponse, httpCall } from '../../../io/http-client/call.ts'
 import type { Message, Notifier, ReadBackResult, SendOutcome, SendRequest } from '../../../ports/notifier.ts'
 import { safeWebUrl } from '../links.ts'
+import type { PostResult } from '../message-parts.ts'
 import {
   catchMissingSecret,
   failureFromStatus,
@@ -11,7 +12,6 @@ import {
   redactedExcerpt,
   sendFailure,
 } from '../outcome.ts'
-import type { PostResult } from '../parts.ts'
 import { sendText } from '../send-text.ts'
 import type { TextLimits, TextPart } from '../text-parts.ts'
 import type { GotifySettings } from './driver.ts'
@@ -40,10 +40,10 @@ export class GotifyNotifier implements Notifier {
       const { timeout } = this.#settings
       const token = this.#settings.token.reveal()
       const { message, plain } = request
-      return await sendText(request, plain ? PLAIN_LIMITS : LIMITS, { withinMs: timeout, signal }, async (part) => {
-        const body = JSON.stringify(bodyOf(message, part, plain))
-        const answer = await this.#call('/message', token, signal, { body })
-        return answer.ok ? toPostResult(answer, token, plain) : noResponseFailure(answer)
+      return await sendText(request, plain ? PLAIN_LIMITS : LIMITS, { timeLimitMs: timeout, signal }, async (part) => {
+        const body = JSON.stringify(buildMessageBody(message, part, plain))
+        const response = await this.#call('/message', token, signal, { body })
+        return response.ok ? toPostResult(response, token, plain) : noResponseFailure(response)
       })
     })
   }
@@ -58,40 +58,40 @@ export class GotifyNotifier implements Notifier {
     try {
       const token = this.#settings.clientToken?.reveal() ?? ''
       // Gotify returns the newest message whose ID is lower than `since`.
-      const answer = await this.#call(`/message?limit=1&since=${id + 1}`, token, signal)
-      if (!answer.ok) return { ok: false, sentence: answer.sentence }
-      if (answer.status !== 200)
-        return { ok: false, sentence: failureFromStatus(answer, errorTextOf(answer, token)).sentence }
-      const { messages } = parseJsonObject(answer.text) ?? {}
+      const response = await this.#call(`/message?limit=1&since=${id + 1}`, token, signal)
+      if (!response.ok) return { ok: false, sentence: response.sentence }
+      if (response.status !== 200)
+        return { ok: false, sentence: failureFromStatus(response, extractErrorText(response, token)).sentence }
+      const { messages } = parseJsonObject(response.text) ?? {}
       if (!Array.isArray(messages)) return { ok: false, sentence: 'the response is not a list of messages' }
-      return { ok: true, found: messages.some((one: { id?: unknown } | null) => one?.id === id) }
+      return { ok: true, found: messages.some((entry: { id?: unknown } | null) => entry?.id === id) }
     } catch (error) {
       if (error instanceof SecretMissing) return { ok: false, sentence: error.message }
       throw error
     }
   }
 
-  #call(path: string, token: string, signal: AbortSignal, more: Pick<HttpCall, 'body'> = {}) {
+  #call(path: string, token: string, signal: AbortSignal, options: Pick<HttpCall, 'body'> = {}) {
     const { server, timeout, tls } = this.#settings
     return httpCall({
       url: `${server}${path}`,
-      headers: { 'x-gotify-key': token, ...(more.body === undefined ? {} : { 'content-type': 'application/json' }) },
+      headers: { 'x-gotify-key': token, ...(options.body === undefined ? {} : { 'content-type': 'application/json' }) },
       timeoutMs: timeout,
       signal,
       tls,
-      ...more,
+      ...options,
     })
   }
 }
 
-function bodyOf(message: Message, part: TextPart, plain: boolean): object {
+function buildMessageBody(message: Message, part: TextPart, plain: boolean): object {
   const { title, text } = part
-  const basic = { title, message: text, priority: priorityOf(message, part) }
-  if (plain) return basic
+  const baseFields = { title, message: text, priority: toPriority(message, part) }
+  if (plain) return baseFields
   const links = part.alerts.flatMap(({ pageUrl, link, runbookUrl }) => [pageUrl, link, runbookUrl].map(safeWebUrl))
   const url = links.find((link) => link !== undefined)
   return {
-    ...basic,
+    ...baseFields,
     extras: {
       // The content type is explicit so that clients never render Markdown, even if it is the application's default.
       'client::display': { contentType: 'text/plain' },
@@ -104,16 +104,16 @@ function bodyOf(message: Message, part: TextPart, plain: boolean): object {
  * Returns the Gotify priority, from 0 to 10. Android plays a sound at 4 or higher and shows a pop-up at 8 or higher. If
  * a message is split into several posts, only the first one plays a sound.
  */
-function priorityOf({ kind, status, severity }: Message, { first }: TextPart): number {
+function toPriority({ kind, status, severity }: Message, { first }: TextPart): number {
   if (first > 0 || kind === 'drill') return 2
-  const loud = { info: 2, warning: 5, critical: 8, emergency: 10 }[severity]
-  return status === 'resolved' ? Math.min(loud, 4) : loud
+  const priority = { info: 2, warning: 5, critical: 8, emergency: 10 }[severity]
+  return status === 'resolved' ? Math.min(priority, 4) : priority
 }
 
-function toPostResult(answer: HttpResponse, token: string, plain: boolean): PostResult {
-  if (answer.status !== 200)
-    return permanentIfAlreadyPlain(failureFromStatus(answer, errorTextOf(answer, token)), plain)
-  const { id } = parseJsonObject(answer.text) ?? {}
+function toPostResult(response: HttpResponse, token: string, plain: boolean): PostResult {
+  if (response.status !== 200)
+    return permanentIfAlreadyPlain(failureFromStatus(response, extractErrorText(response, token)), plain)
+  const { id } = parseJsonObject(response.text) ?? {}
   if (typeof id === 'number') return { ok: true, id: String(id) }
   return sendFailure(
     'malformed-answer',
@@ -125,8 +125,8 @@ function toPostResult(answer: HttpResponse, token: string, plain: boolean): Post
   )
 }
 
-function errorTextOf({ text }: HttpResponse, token: string): string {
+function extractErrorText({ text }: HttpResponse, token: string): string {
   const { error, errorDescription } = parseJsonObject(text) ?? {}
-  const words = [error, errorDescription].filter((word) => typeof word === 'string').join(', ')
-  return redactedExcerpt(words, [token])
+  const description = [error, errorDescription].filter((field) => typeof field === 'string').join(', ')
+  return redactedExcerpt(description, [token])
 }

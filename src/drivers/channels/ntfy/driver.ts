@@ -3,7 +3,7 @@ import { InMemorySecret } from '../../../config/secret.ts'
 import { duration, secret } from '../../../config/values.ts'
 import { tlsSchema } from '../../../io/tls/pinning.ts'
 import type { ChannelDriver, ShortUrlResult } from '../../../ports/notifier.ts'
-import type { SettingsOf } from '../../../ports/settings.ts'
+import type { InferSettings } from '../../../ports/settings.ts'
 import { serverUrlSchema, tryDecode } from '../addresses.ts'
 import { parseUrlOptions, type UrlOptions } from '../short-url.ts'
 
@@ -35,7 +35,7 @@ export const schema = z
     path: ['token'],
   })
 
-export type NtfySettings = SettingsOf<typeof schema> & {
+export type NtfySettings = InferSettings<typeof schema> & {
   /** Extra fields to send with every message. Only a short URL can set them. */
   readonly also?: Readonly<Record<string, string>>
 }
@@ -84,27 +84,31 @@ export const ntfyDriver = {
 } satisfies ChannelDriver<NtfySettings>
 
 function fromUrl(url: URL): ShortUrlResult<NtfySettings> {
-  const wrong = (why: string) => ({ ok: false, sentence: `${why}; expected ${URL_FORMAT}` }) as const
+  const invalid = (reason: string) => ({ ok: false, sentence: `${reason}; expected ${URL_FORMAT}` }) as const
   const [username, password] = [tryDecode(url.username), tryDecode(url.password)]
   const topic = tryDecode(url.pathname.replace(/^\/|\/$/g, ''))
   const options = parseUrlOptions(url, URL_PARAMETER_ALIASES, IGNORED_URL_PARAMETERS)
-  if (url.host === '') return wrong('the host is missing')
-  if (topic === undefined || !TOPIC_PATTERN.test(topic)) return wrong('exactly one topic must follow the host')
+  if (url.host === '') return invalid('the host is missing')
+  if (topic === undefined || !TOPIC_PATTERN.test(topic)) return invalid('exactly one topic must follow the host')
   if (options === undefined) {
-    return wrong(
+    return invalid(
       'the only supported query parameters are scheme, token, disabletls, disabletlsverification, cache, firebase and email',
     )
   }
-  const [isPlain, trustsAnybody] = [options.isYes('disabletls', false), options.isYes('unverified', false)]
-  const scheme = isPlain === true ? 'http' : (options.get('scheme') ?? 'https')
-  if (scheme !== 'https' && scheme !== 'http') return wrong('scheme must be http or https')
-  if (isPlain === undefined || trustsAnybody === undefined)
-    return wrong('disabletls and disabletlsverification must be yes or no')
-  if (username === undefined || password === undefined) return wrong('the user or the password is not percent-encoded')
-  if (username !== '' && password === '') return wrong('the password is missing')
+  const [disablesTls, skipsVerification] = [
+    options.getBoolean('disabletls', false),
+    options.getBoolean('unverified', false),
+  ]
+  const scheme = disablesTls === true ? 'http' : (options.get('scheme') ?? 'https')
+  if (scheme !== 'https' && scheme !== 'http') return invalid('scheme must be http or https')
+  if (disablesTls === undefined || skipsVerification === undefined)
+    return invalid('disabletls and disabletlsverification must be yes or no')
+  if (username === undefined || password === undefined)
+    return invalid('the user or the password is not percent-encoded')
+  if (username !== '' && password === '') return invalid('the password is missing')
   // As in other ntfy clients, a password without a user name is treated as an access token.
   const bearer = options.get('token') ?? (username === '' && password !== '' ? password : undefined)
-  if (bearer !== undefined && username !== '') return wrong('use either a token or a user and password, not both')
+  if (bearer !== undefined && username !== '') return invalid('use either a token or a user and password, not both')
   return {
     ok: true,
     settings: {
@@ -112,8 +116,8 @@ function fromUrl(url: URL): ShortUrlResult<NtfySettings> {
       topic: new InMemorySecret(topic),
       ...(bearer === undefined ? {} : { token: new InMemorySecret(bearer) }),
       ...(username === '' ? {} : { username, password: new InMemorySecret(password) }),
-      ...(trustsAnybody ? { tls: { verify: false } } : {}),
-      ...extraFieldsOf(options),
+      ...(skipsVerification ? { tls: { verify: false } } : {}),
+      ...parseExtraFields(options),
       timeout: 10_000,
     },
   }
@@ -123,8 +127,9 @@ function fromUrl(url: URL): ShortUrlResult<NtfySettings> {
  * Returns the fields for the options that disable caching, disable Firebase or forward by email. It would be unsafe to
  * ignore these options.
  */
-function extraFieldsOf(options: UrlOptions): Pick<NtfySettings, 'also'> {
-  const disabledField = (name: 'cache' | 'firebase') => (options.isYes(name, true) === true ? {} : { [name]: 'no' })
+function parseExtraFields(options: UrlOptions): Pick<NtfySettings, 'also'> {
+  const disabledField = (name: 'cache' | 'firebase') =>
+    options.getBoolean(name, true) === true ? {} : { [name]: 'no' }
   const email = options.get('email')
   const also = { ...disabledField('cache'), ...disabledField('firebase'), ...(email === undefined ? {} : { email }) }
   return Object.keys(also).length === 0 ? {} : { also }

@@ -191,7 +191,7 @@ describe('a message', () => {
   it('the plain form fits an ntfy server with a lower size limit', async () => {
     const { manners, send } = await lab({ messageLimit: 1024 })
     const message = sampleMessage({ alerts: [sampleAlert({ description: 'x'.repeat(9000) })] })
-    expect(await send({ message, plain: false })).toMatchObject({ ok: false, advice: 'plain' })
+    expect(await send({ message, plain: false })).toMatchObject({ ok: false, retryAdvice: 'plain' })
     expect(await send({ message, plain: true })).toMatchObject({ ok: true })
     expect(manners.messages).toHaveLength(1)
   })
@@ -211,7 +211,7 @@ describe('a message of several posts', () => {
     let outcome = await send(plainOrNot(many))
     const waits: (number | undefined)[] = []
     while (!outcome.ok) {
-      expect(outcome).toMatchObject({ code: 'rate-limited', advice: 'later', mayHaveArrived: false })
+      expect(outcome).toMatchObject({ code: 'rate-limited', retryAdvice: 'later', mayHaveArrived: false })
       waits.push(outcome.retryAfterMs)
       nowMs += outcome.retryAfterMs ?? 0
       outcome = await send({ ...plainOrNot(many), progress: outcome.progress ?? '' })
@@ -234,11 +234,11 @@ describe('a message of several posts', () => {
 })
 
 describe('server failures', () => {
-  it.each(FAULTS)('the ntfy fault $mode is classified', async ({ mode, code, advice, mayHaveArrived }) => {
+  it.each(FAULTS)('the ntfy fault $mode is classified', async ({ mode, code, retryAdvice, mayHaveArrived }) => {
     const { server, manners, send } = await lab({}, { timeout: mode === 'hang' ? 200 : 20_000 })
     server.mode = mode
     const outcome = expectFailure(await send(plainOrNot()))
-    expect(outcome).toMatchObject({ code, advice, mayHaveArrived })
+    expect(outcome).toMatchObject({ code, retryAdvice, mayHaveArrived })
     expect(outcome.progress).toBeUndefined()
     expect(JSON.stringify(outcome)).not.toContain(TOPIC)
     expect(manners.messages).toHaveLength(mode === 'lost' ? 1 : 0)
@@ -247,7 +247,7 @@ describe('server failures', () => {
   it('a slow ntfy response is awaited', async () => {
     const { server, send } = await lab()
     server.mode = 'slow'
-    server.slowMs = 50
+    server.responseDelayMs = 50
     expect(await send(plainOrNot())).toMatchObject({ ok: true })
   })
 
@@ -256,7 +256,7 @@ describe('server failures', () => {
     server.mode = 'hang'
     const abort = new AbortController()
     server.watch(() => abort.abort())
-    expect(await notifier.send(plainOrNot(), abort.signal)).toMatchObject({ code: 'aborted', advice: 'later' })
+    expect(await notifier.send(plainOrNot(), abort.signal)).toMatchObject({ code: 'aborted', retryAdvice: 'later' })
   })
 
   it('an ntfy server whose certificate does not match the pin is rejected', async () => {
@@ -267,12 +267,12 @@ describe('server failures', () => {
     const pinned = (await lab({}, { server: tls, tls: { fingerprint } })).send
     expect(await pinned(plainOrNot())).toEqual({ ok: true })
     const unknown = (await lab({}, { server: tls })).send
-    expect(await unknown(plainOrNot())).toMatchObject({ code: 'tls', advice: 'later', mayHaveArrived: false })
+    expect(await unknown(plainOrNot())).toMatchObject({ code: 'tls', retryAdvice: 'later', mayHaveArrived: false })
   })
 
   it('a rejected topic is reported without revealing it', async () => {
     const { send } = await lab({}, { topic: 'no such topic!' })
-    expect(await send(plainOrNot(sampleMessage(), true))).toMatchObject({ code: 'rejected', advice: 'never' })
+    expect(await send(plainOrNot(sampleMessage(), true))).toMatchObject({ code: 'rejected', retryAdvice: 'never' })
   })
 })
 
@@ -294,14 +294,18 @@ describe('credentials', () => {
     const missing = await lab({ authorization: bearer })
     for (const { send } of [wrong, missing]) {
       const outcome = expectFailure(await send(plainOrNot()))
-      expect(outcome).toMatchObject({ code: 'credentials-refused', advice: 'never' })
+      expect(outcome).toMatchObject({ code: 'credentials-refused', retryAdvice: 'never' })
       expect(JSON.stringify(outcome)).not.toMatch(/tk_Ag|s3cret/)
     }
   })
 
   it('unreadable ntfy credentials are a retryable failure', async () => {
     const { send, notifier, server } = await lab({}, { token: new Secret({ env: 'NO_SUCH_NTFY_TOKEN' }) })
-    expect(await send(plainOrNot())).toMatchObject({ code: 'secret-missing', advice: 'later', mayHaveArrived: false })
+    expect(await send(plainOrNot())).toMatchObject({
+      code: 'secret-missing',
+      retryAdvice: 'later',
+      mayHaveArrived: false,
+    })
     expect(await notifier.readBack('m00000000000 1', neverAborted)).toMatchObject({ ok: false })
     expect(server.requests).toEqual([])
   })

@@ -1,10 +1,12 @@
 import { createHash } from 'node:crypto'
 import { SecretMissing } from '../../../config/secret.ts'
-import { fullBucket, takeToken, untilNextTokenMs } from '../../../core/alerts/delivery/rate.ts'
+import { createFullBucket, msUntilNextToken, takeToken } from '../../../core/alerts/delivery/rate-limit.ts'
 import { parseJsonObject } from '../../../core/json.ts'
 import { type HttpResponse, httpCall } from '../../../io/http-client/call.ts'
 import type { Message, Notifier, ReadBackResult, SendOutcome, SendRequest } from '../../../ports/notifier.ts'
+import { oneLine, truncate } from '../format.ts'
 import { safeWebUrl } from '../links.ts'
+import type { PostResult } from '../message-parts.ts'
 import {
   catchMissingSecret,
   failureFromStatus,
@@ -13,10 +15,8 @@ import {
   redactedExcerpt,
   sendFailure,
 } from '../outcome.ts'
-import type { PostResult } from '../parts.ts'
 import { sendText } from '../send-text.ts'
 import type { TextLimits, TextPart } from '../text-parts.ts'
-import { oneLine, truncate } from '../wording.ts'
 import type { NtfySettings } from './driver.ts'
 
 /** How long ntfy makes a client wait for the next request once its burst allowance is used up. */
@@ -48,7 +48,7 @@ export class NtfyNotifier implements Notifier {
   readonly type = 'ntfy'
   readonly edits = 'end'
   readonly #settings: NtfySettings
-  #clearTokenBucket = fullBucket(CLEAR_RATE, performance.now())
+  #clearTokenBucket = createFullBucket(CLEAR_RATE, performance.now())
 
   constructor(name: string, settings: NtfySettings) {
     this.name = name
@@ -57,25 +57,30 @@ export class NtfyNotifier implements Notifier {
 
   send(request: SendRequest, signal: AbortSignal): Promise<SendOutcome> {
     return catchMissingSecret(async () => {
-      const access = this.#credentials()
+      const credentials = this.#credentials()
       const { plain, edit, update } = request
       if (edit !== undefined && update === true) {
-        await this.#clearNotification(edit, access, signal)
+        await this.#clearNotification(edit, credentials, signal)
         return { ok: true }
       }
       const message = withEscapedTitle(request.message)
       const limits = plain ? PLAIN_LIMITS : LIMITS
-      const way = { withinMs: this.#settings.timeout, signal }
-      const outcome = await sendText({ ...request, message }, limits, way, async (part) => {
-        const form = { topic: access.topic, also: this.#settings.also, plain }
-        const answer = await this.#call('/', access, signal, JSON.stringify(buildPublishBody(message, part, form)))
-        return answer.ok ? toPostResult(answer, access, plain) : noResponseFailure(answer)
+      const sendOptions = { timeLimitMs: this.#settings.timeout, signal }
+      const outcome = await sendText({ ...request, message }, limits, sendOptions, async (part) => {
+        const publishOptions = { topic: credentials.topic, also: this.#settings.also, plain }
+        const response = await this.#call(
+          '/',
+          credentials,
+          signal,
+          JSON.stringify(buildPublishBody(message, part, publishOptions)),
+        )
+        return response.ok ? toPostResult(response, credentials, plain) : noResponseFailure(response)
       })
-      if (outcome.ok && edit !== undefined) await this.#clearNotification(edit, access, signal)
+      if (outcome.ok && edit !== undefined) await this.#clearNotification(edit, credentials, signal)
       // The reference to a sent alert is returned only if it can be used to clear the notification later. Other kinds
       // of message always return their reference, because it is needed to verify delivery.
-      const isRemembered = !outcome.ok || message.kind !== 'alerts' || outcome.ref?.split(' ').length === 3
-      return isRemembered ? outcome : { ok: true }
+      const shouldKeepRef = !outcome.ok || message.kind !== 'alerts' || outcome.ref?.split(' ').length === 3
+      return shouldKeepRef ? outcome : { ok: true }
     })
   }
 
@@ -83,12 +88,12 @@ export class NtfyNotifier implements Notifier {
    * Tries to remove an outdated notification from phones. Failures are ignored, because an outdated notification is
    * harmless and removing it must not delay new messages.
    */
-  async #clearNotification(ref: string, access: TopicCredentials, signal: AbortSignal): Promise<void> {
+  async #clearNotification(ref: string, credentials: TopicCredentials, signal: AbortSignal): Promise<void> {
     const [, , sequence] = ref.split(' ')
     const nowMs = performance.now()
-    if (sequence === undefined || untilNextTokenMs(this.#clearTokenBucket, CLEAR_RATE, nowMs) > 0) return
+    if (sequence === undefined || msUntilNextToken(this.#clearTokenBucket, CLEAR_RATE, nowMs) > 0) return
     this.#clearTokenBucket = takeToken(this.#clearTokenBucket, CLEAR_RATE, nowMs)
-    await this.#call(`/${access.topic}/${sequence}/clear`, access, signal, '', 'PUT')
+    await this.#call(`/${credentials.topic}/${sequence}/clear`, credentials, signal, '', 'PUT')
   }
 
   #call(path: string, { headers }: TopicCredentials, signal: AbortSignal, body?: string, method?: 'PUT') {
@@ -112,15 +117,15 @@ export class NtfyNotifier implements Notifier {
     const [, id, time] = /^([A-Za-z0-9]+) (\d+)(?: [A-Za-z0-9]+)?$/.exec(ref) ?? []
     if (id === undefined || time === undefined) return { ok: false, sentence: 'the message has no usable ID' }
     try {
-      const access = this.#credentials()
-      const { topic, secrets } = access
+      const credentials = this.#credentials()
+      const { topic, secrets } = credentials
       // The `since` parameter is given as a time. Given a message ID, ntfy would return only the messages after that
       // one.
-      const answer = await this.#call(`/${topic}/json?poll=1&since=${time}&id=${id}`, access, signal)
-      if (!answer.ok) return { ok: false, sentence: answer.sentence }
-      if (answer.status !== 200)
-        return { ok: false, sentence: failureFromStatus(answer, errorTextOf(answer, secrets)).sentence }
-      const ids = answer.text.split('\n').flatMap((line) => (line.trim() === '' ? [] : [parseJsonObject(line)?.id]))
+      const response = await this.#call(`/${topic}/json?poll=1&since=${time}&id=${id}`, credentials, signal)
+      if (!response.ok) return { ok: false, sentence: response.sentence }
+      if (response.status !== 200)
+        return { ok: false, sentence: failureFromStatus(response, extractErrorText(response, secrets)).sentence }
+      const ids = response.text.split('\n').flatMap((line) => (line.trim() === '' ? [] : [parseJsonObject(line)?.id]))
       if (ids.includes(undefined)) return { ok: false, sentence: 'the response is not a list of messages' }
       return { ok: true, found: ids.includes(id) }
     } catch (error) {
@@ -135,27 +140,27 @@ export class NtfyNotifier implements Notifier {
 
   #credentials(): TopicCredentials {
     const { topic, token, username, password } = this.#settings
-    const revealed = typeof topic === 'string' ? topic : topic.reveal()
-    const secrets = typeof topic === 'string' ? [] : [revealed]
+    const topicName = typeof topic === 'string' ? topic : topic.reveal()
+    const secrets = typeof topic === 'string' ? [] : [topicName]
     if (token !== undefined) {
       const bearer = token.reveal()
-      return { topic: revealed, headers: { authorization: `Bearer ${bearer}` }, secrets: [...secrets, bearer] }
+      return { topic: topicName, headers: { authorization: `Bearer ${bearer}` }, secrets: [...secrets, bearer] }
     }
-    if (username === undefined || password === undefined) return { topic: revealed, headers: {}, secrets }
+    if (username === undefined || password === undefined) return { topic: topicName, headers: {}, secrets }
     const pair = `${username}:${password.reveal()}`
     const basic = Buffer.from(pair).toString('base64')
     const headers = { authorization: `Basic ${basic}` }
-    return { topic: revealed, headers, secrets: [...secrets, pair, basic, password.reveal()] }
+    return { topic: topicName, headers, secrets: [...secrets, pair, basic, password.reveal()] }
   }
 }
 
-function toPostResult(answer: HttpResponse, { secrets }: TopicCredentials, plain: boolean): PostResult {
-  const { id, time, code, sequence_id: sequence } = parseJsonObject(answer.text) ?? {}
-  if (answer.status === 200) {
+function toPostResult(response: HttpResponse, { secrets }: TopicCredentials, plain: boolean): PostResult {
+  const { id, time, code, sequence_id: sequence } = parseJsonObject(response.text) ?? {}
+  if (response.status === 200) {
     if (typeof id === 'string' && /^[A-Za-z0-9]{1,64}$/.test(id)) {
       // A server that supports sequences returns the sequence ID of the message.
-      const known = typeof sequence === 'string' && /^[A-Za-z0-9]{1,64}$/.test(sequence) ? ` ${sequence}` : ''
-      return { ok: true, id: `${id} ${Number(time) || 0}${known}` }
+      const sequenceSuffix = typeof sequence === 'string' && /^[A-Za-z0-9]{1,64}$/.test(sequence) ? ` ${sequence}` : ''
+      return { ok: true, id: `${id} ${Number(time) || 0}${sequenceSuffix}` }
     }
     return sendFailure(
       'malformed-answer',
@@ -166,12 +171,12 @@ function toPostResult(answer: HttpResponse, { secrets }: TopicCredentials, plain
       },
     )
   }
-  const refusal = permanentIfAlreadyPlain(failureFromStatus(answer, errorTextOf(answer, secrets)), plain)
-  if (answer.status !== 429 || refusal.retryAfterMs !== undefined) return refusal
-  return { ...refusal, retryAfterMs: code === QUOTA_EXCEEDED_CODE ? QUOTA_WAIT_MS : REFILL_MS }
+  const failure = permanentIfAlreadyPlain(failureFromStatus(response, extractErrorText(response, secrets)), plain)
+  if (response.status !== 429 || failure.retryAfterMs !== undefined) return failure
+  return { ...failure, retryAfterMs: code === QUOTA_EXCEEDED_CODE ? QUOTA_WAIT_MS : REFILL_MS }
 }
 
-function errorTextOf({ text }: HttpResponse, secrets: readonly string[]): string {
+function extractErrorText({ text }: HttpResponse, secrets: readonly string[]): string {
   const { error } = parseJsonObject(text) ?? {}
   return typeof error === 'string' ? redactedExcerpt(error, secrets) : ''
 }
@@ -202,33 +207,33 @@ function buildPublishBody(
   { topic, also, plain }: { readonly topic: string; readonly also?: NtfySettings['also']; readonly plain: boolean },
 ): object {
   const { title, text } = part
-  const basic = { ...also, topic, title, message: text, priority: priorityOf(message, part) }
-  if (plain) return basic
-  const click = linkOf(part)
+  const baseFields = { ...also, topic, title, message: text, priority: toPriority(message, part) }
+  if (plain) return baseFields
+  const click = findClickUrl(part)
   const actions = runbookActions(part)
   return {
-    ...basic,
+    ...baseFields,
     tags: [message.status, `severity-${message.severity}`, ...(message.kind === 'alerts' ? [] : [message.kind])],
     click,
     ...(actions.length === 0 ? {} : { actions }),
-    sequence_id: sequenceIdOf(message, part),
+    sequence_id: computeSequenceId(message, part),
   }
 }
 
 /**
  * Returns the ntfy priority, from 1 to 5. If a message is split into several posts, only the first one plays a sound.
  */
-function priorityOf({ kind, status, severity }: Message, { first }: TextPart): number {
+function toPriority({ kind, status, severity }: Message, { first }: TextPart): number {
   if (first > 0 || kind === 'drill') return 2
-  const loud = { info: 2, warning: 3, critical: 4, emergency: 5 }[severity]
-  return status === 'resolved' ? Math.min(loud, 3) : loud
+  const priority = { info: 2, warning: 3, critical: 4, emergency: 5 }[severity]
+  return status === 'resolved' ? Math.min(priority, 3) : priority
 }
 
 /**
  * Returns a sequence ID of at most 64 letters and digits. With it, a message that is resent after a lost response
  * replaces the first copy on the phone. Servers older than ntfy 2.16 ignore it.
  */
-function sequenceIdOf({ key }: Message, { first }: TextPart): string {
+function computeSequenceId({ key }: Message, { first }: TextPart): string {
   return createHash('sha256').update(`${key} ${first}`).digest('hex').slice(0, 32)
 }
 
@@ -239,7 +244,7 @@ function withEscapedTitle(message: Message): Message {
   return { ...message, title: message.title.replaceAll('=?', '= ?') }
 }
 
-function linkOf({ alerts }: TextPart): string | undefined {
+function findClickUrl({ alerts }: TextPart): string | undefined {
   for (const { pageUrl, link, runbookUrl } of alerts) {
     const found = safeWebUrl(pageUrl) ?? safeWebUrl(link) ?? safeWebUrl(runbookUrl)
     if (found !== undefined) return found

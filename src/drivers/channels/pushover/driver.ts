@@ -2,7 +2,7 @@ import { z } from 'zod'
 import { InMemorySecret } from '../../../config/secret.ts'
 import { duration, secret } from '../../../config/values.ts'
 import type { ChannelDriver, ShortUrlResult } from '../../../ports/notifier.ts'
-import type { SettingsOf } from '../../../ports/settings.ts'
+import type { InferSettings } from '../../../ports/settings.ts'
 import { serverUrlSchema, tryDecode } from '../addresses.ts'
 import { parseUrlOptions } from '../short-url.ts'
 
@@ -37,7 +37,7 @@ export const schema = z.strictObject({
   timeout: duration(100, 60_000).prefault('10s').describe('The timeout for sending one message.'),
 })
 
-export type PushoverSettings = SettingsOf<typeof schema>
+export type PushoverSettings = InferSettings<typeof schema>
 
 const URL_FORMAT = 'pushover://shoutrrr:TOKEN@USER, with ?devices=ONE,OTHER to notify only those devices'
 const KEY_PATTERN = /^[A-Za-z0-9]{1,64}$/
@@ -57,16 +57,16 @@ export const pushoverDriver = {
 } satisfies ChannelDriver<PushoverSettings>
 
 function fromUrl(url: URL): ShortUrlResult<PushoverSettings> {
-  const wrong = (why: string) => ({ ok: false, sentence: `${why}; expected ${URL_FORMAT}` }) as const
+  const invalid = (reason: string) => ({ ok: false, sentence: `${reason}; expected ${URL_FORMAT}` }) as const
   const token = tryDecode(url.password)
   const options = parseUrlOptions(url, { devices: 'device' }, ['priority', 'title'])
-  if (token === undefined || !KEY_PATTERN.test(token)) return wrong('the application token is missing')
-  if (!KEY_PATTERN.test(url.host)) return wrong('the user key is missing')
-  if (url.pathname !== '' && url.pathname !== '/') return wrong('a path is not allowed')
-  if (options === undefined) return wrong('the only supported query parameter is devices')
+  if (token === undefined || !KEY_PATTERN.test(token)) return invalid('the application token is missing')
+  if (!KEY_PATTERN.test(url.host)) return invalid('the user key is missing')
+  if (url.pathname !== '' && url.pathname !== '/') return invalid('a path is not allowed')
+  if (options === undefined) return invalid('the only supported query parameter is devices')
   const device = options.get('device') ?? ''
   if (device !== '' && !DEVICE_LIST_PATTERN.test(device))
-    return wrong('devices must be a comma-separated list of names')
+    return invalid('devices must be a comma-separated list of names')
   return {
     ok: true,
     settings: {

@@ -73,7 +73,7 @@ describe('repeating messages', () => {
     const { manners, server, send } = await lab()
     const edit = refOf(await send(rich(emergency)))
     server.mode = 'error'
-    expect(await send({ ...rich(over), edit })).toMatchObject({ ok: false, advice: 'later' })
+    expect(await send({ ...rich(over), edit })).toMatchObject({ ok: false, retryAdvice: 'later' })
     server.mode = 'up'
     expect(await send({ ...rich(over), edit })).toEqual({ ok: true })
     expect(manners.messages).toHaveLength(2)
@@ -164,7 +164,7 @@ describe('a message', () => {
     const { manners, send } = await lab({}, { sound: 'trumpet' })
     expect(await send(rich())).toMatchObject({
       code: 'rejected',
-      advice: 'plain',
+      retryAdvice: 'plain',
       sentence: 'the server returned HTTP 400: sound name is invalid',
     })
     expect(await send({ ...rich(), plain: true })).toMatchObject({ ok: true })
@@ -198,7 +198,7 @@ describe('a message of several posts', () => {
       stop()
     })
     const outcome = expectFailure(await send(rich(many)))
-    expect(outcome).toMatchObject({ code: 'server-error', advice: 'later', retryAfterMs: 5000 })
+    expect(outcome).toMatchObject({ code: 'server-error', retryAdvice: 'later', retryAfterMs: 5000 })
     expect(await send({ ...rich(many), progress: outcome.progress ?? '' })).toMatchObject({ ok: true })
     expect(manners.messages.map(({ priority }) => priority)).toEqual([
       '2',
@@ -210,11 +210,11 @@ describe('a message of several posts', () => {
 })
 
 describe('service failures', () => {
-  it.each(FAULTS)('the Pushover fault $mode is classified', async ({ mode, code, advice, mayHaveArrived }) => {
+  it.each(FAULTS)('the Pushover fault $mode is classified', async ({ mode, code, retryAdvice, mayHaveArrived }) => {
     const { server, manners, send } = await lab({}, { timeout: mode === 'hang' ? 200 : 20_000 })
     server.mode = mode
     const outcome = expectFailure(await send(rich()))
-    expect(outcome).toMatchObject({ code, advice, mayHaveArrived })
+    expect(outcome).toMatchObject({ code, retryAdvice, mayHaveArrived })
     expect(JSON.stringify(outcome)).not.toMatch(/azGDORePK|uQiRzpo4/)
     expect(manners.messages).toHaveLength(mode === 'lost' ? 1 : 0)
   })
@@ -222,7 +222,7 @@ describe('service failures', () => {
   it('a slow Pushover response is awaited', async () => {
     const { server, send } = await lab()
     server.mode = 'slow'
-    server.slowMs = 50
+    server.responseDelayMs = 50
     expect(await send(rich())).toMatchObject({ ok: true })
   })
 
@@ -234,7 +234,7 @@ describe('service failures', () => {
     expect(await send(rich())).toEqual({
       ok: false,
       code: 'rate-limited',
-      advice: 'later',
+      retryAdvice: 'later',
       sentence: 'the server returned HTTP 429: application has exceeded its limit of 0 messages',
       retryAfterMs: waitMs,
       mayHaveArrived: false,
@@ -247,13 +247,13 @@ describe('service failures', () => {
   ])('an unknown Pushover %s is a permanent credentials failure', async (_, own) => {
     const { send } = await lab({}, own)
     const outcome = expectFailure(await send(rich()))
-    expect(outcome).toMatchObject({ code: 'credentials-refused', advice: 'never', mayHaveArrived: false })
+    expect(outcome).toMatchObject({ code: 'credentials-refused', retryAdvice: 'never', mayHaveArrived: false })
     expect(JSON.stringify(outcome)).not.toContain('s3cret')
   })
 
   it('nothing is sent to Pushover while a key is unreadable', async () => {
     const { send, server } = await lab({}, { user: new Secret({ env: 'NO_SUCH_PUSHOVER_USER' }) })
-    expect(await send(rich())).toMatchObject({ code: 'secret-missing', advice: 'later' })
+    expect(await send(rich())).toMatchObject({ code: 'secret-missing', retryAdvice: 'later' })
     expect(server.requests).toEqual([])
   })
 })

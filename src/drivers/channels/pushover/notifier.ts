@@ -3,6 +3,7 @@ import { parseJsonObject } from '../../../core/json.ts'
 import { type HttpResponse, httpCall } from '../../../io/http-client/call.ts'
 import type { Message, Notifier, SendOutcome, SendRequest } from '../../../ports/notifier.ts'
 import { safeWebUrl } from '../links.ts'
+import { type PostResult, readProgress } from '../message-parts.ts'
 import {
   catchMissingSecret,
   failureFromStatus,
@@ -11,7 +12,6 @@ import {
   redactedExcerpt,
   sendFailure,
 } from '../outcome.ts'
-import { type PostResult, readProgress } from '../parts.ts'
 import { sendText } from '../send-text.ts'
 import type { TextLimits, TextPart } from '../text-parts.ts'
 import type { PushoverSettings } from './driver.ts'
@@ -53,13 +53,13 @@ export class PushoverNotifier implements Notifier {
       if (update === true) return { ok: true }
       let isRepeated = false
       const ids = [...readProgress(progress).ids]
-      const outcome = await sendText(request, LIMITS, { withinMs: timeout, signal }, async (part) => {
+      const outcome = await sendText(request, TEXT_LIMITS, { timeLimitMs: timeout, signal }, async (part) => {
         const form = buildFormFields(message, part, this.#settings, plain)
-        const answer = await this.#call('messages.json', { token, user, ...form }, signal)
-        const posted = answer.ok ? toPostResult(answer, [token, user], plain) : noResponseFailure(answer)
-        if (posted.ok) ids.push(posted.id)
+        const response = await this.#call('messages.json', { token, user, ...form }, signal)
+        const result = response.ok ? toPostResult(response, [token, user], plain) : noResponseFailure(response)
+        if (result.ok) ids.push(result.id)
         isRepeated ||= form.tags !== undefined
-        return posted
+        return result
       })
       const receipts = ids.filter((id) => RECEIPT_PATTERN.test(id))
       if (!outcome.ok || (!isRepeated && receipts.length === 0)) return outcome.ok ? { ok: true } : outcome
@@ -77,9 +77,9 @@ export class PushoverNotifier implements Notifier {
    */
   async #cancelRepeats([tag = '', ...receipts]: readonly string[], token: string, signal: AbortSignal) {
     for (const path of [...receipts.map((receipt) => `${receipt}/cancel`), `cancel_by_tag/${tag}`]) {
-      const answer = await this.#call(`receipts/${path}.json`, { token }, signal)
-      if (!answer.ok) return noResponseFailure(answer)
-      if (answer.status === 429 || answer.status >= 500) return failureFromStatus(answer)
+      const response = await this.#call(`receipts/${path}.json`, { token }, signal)
+      if (!response.ok) return noResponseFailure(response)
+      if (response.status === 429 || response.status >= 500) return failureFromStatus(response)
     }
     return undefined
   }
@@ -96,25 +96,28 @@ export class PushoverNotifier implements Notifier {
   }
 }
 
-function toPostResult(answer: HttpResponse, secrets: readonly string[], plain: boolean): PostResult {
-  const { status: said, request, receipt, token, user, errors } = parseJsonObject(answer.text) ?? {}
-  if (answer.status === 200 && said === 1) return { ok: true, id: String(receipt ?? request) }
-  const words = redactedExcerpt(Array.isArray(errors) ? errors.map(String).join(', ') : '', secrets)
+function toPostResult(response: HttpResponse, secrets: readonly string[], plain: boolean): PostResult {
+  const { status: apiStatus, request, receipt, token, user, errors } = parseJsonObject(response.text) ?? {}
+  if (response.status === 200 && apiStatus === 1) return { ok: true, id: String(receipt ?? request) }
+  const detail = redactedExcerpt(Array.isArray(errors) ? errors.map(String).join(', ') : '', secrets)
   const sentence =
-    words === '' ? `the server returned HTTP ${answer.status}` : `the server returned HTTP ${answer.status}: ${words}`
-  if (answer.status === 200) {
+    detail === ''
+      ? `the server returned HTTP ${response.status}`
+      : `the server returned HTTP ${response.status}: ${detail}`
+  if (response.status === 200) {
     return sendFailure('malformed-answer', 'later', 'the response does not confirm that the message was accepted', {
       mayHaveArrived: true,
     })
   }
-  const refusal = failureFromStatus(answer, words)
+  const failure = failureFromStatus(response, detail)
   // The quota is checked first, because Pushover has also reported the token as invalid when the quota was exhausted.
-  const usedUp = answer.status === 429 || (answer.status === 400 && /exceeded .*limit/i.test(words))
-  if (usedUp) return sendFailure('rate-limited', 'later', sentence, { retryAfterMs: quotaRetryDelayMs(answer) })
-  if (answer.status >= 500)
-    return { ...refusal, retryAfterMs: Math.max(SERVER_ERROR_DELAY_MS, refusal.retryAfterMs ?? 0) }
+  const isQuotaExhausted = response.status === 429 || (response.status === 400 && /exceeded .*limit/i.test(detail))
+  if (isQuotaExhausted)
+    return sendFailure('rate-limited', 'later', sentence, { retryAfterMs: quotaRetryDelayMs(response) })
+  if (response.status >= 500)
+    return { ...failure, retryAfterMs: Math.max(SERVER_ERROR_DELAY_MS, failure.retryAfterMs ?? 0) }
   if (token === 'invalid' || user === 'invalid') return sendFailure('credentials-refused', 'never', sentence)
-  return permanentIfAlreadyPlain(refusal, plain)
+  return permanentIfAlreadyPlain(failure, plain)
 }
 
 function quotaRetryDelayMs({ headers, retryAfterMs }: HttpResponse): number {
@@ -125,7 +128,7 @@ function quotaRetryDelayMs({ headers, retryAfterMs }: HttpResponse): number {
 }
 
 /** Pushover documents its limits in characters. Counting UTF-16 code units never gives a smaller number. */
-const LIMITS: TextLimits = { maxTitle: 250, maxText: 1024, size: (text) => text.length }
+const TEXT_LIMITS: TextLimits = { maxTitle: 250, maxText: 1024, size: (text) => text.length }
 
 /**
  * Builds the form fields, except for the token and user. The plain form omits optional fields, so that an unknown
@@ -138,19 +141,19 @@ function buildFormFields(
   plain: boolean,
 ): Readonly<Record<string, string>> {
   const { title, text } = part
-  const priority = priorityOf(message, part, settings)
+  const priority = computePriority(message, part, settings)
   const { repeatEvery, repeatFor, device, sound } = settings
-  const basic = { title, message: text, priority: String(priority) }
-  const repeat = {
+  const baseFields = { title, message: text, priority: String(priority) }
+  const repeatFields = {
     retry: String(Math.ceil(repeatEvery / 1000)),
     expire: String(Math.ceil(repeatFor / 1000)),
     tags: cancellationTag(message),
   }
-  const form = priority === 2 ? { ...basic, ...repeat } : basic
+  const form = priority === 2 ? { ...baseFields, ...repeatFields } : baseFields
   if (plain) return form
   return {
     ...form,
-    ...linkOf(part),
+    ...buildLinkFields(part),
     ...(device === undefined ? {} : { device }),
     ...(sound === undefined ? {} : { sound }),
   }
@@ -168,7 +171,7 @@ function cancellationTag({ key }: Pick<Message, 'key'>): string {
  * Returns the Pushover priority, from -2 to 2. If a message is split into several posts, only the first one plays a
  * sound or has to be acknowledged.
  */
-function priorityOf({ kind, status, severity }: Message, { first }: TextPart, settings: PushoverSettings): number {
+function computePriority({ kind, status, severity }: Message, { first }: TextPart, settings: PushoverSettings): number {
   if (first > 0 || kind === 'drill') return -1
   if (status === 'resolved') return severity === 'info' ? -1 : 0
   if (status === 'firing' && kind !== 'test') {
@@ -178,7 +181,7 @@ function priorityOf({ kind, status, severity }: Message, { first }: TextPart, se
   return { info: -1, warning: 0, critical: 1, emergency: 1 }[severity]
 }
 
-function linkOf({ alerts }: TextPart): Readonly<Record<string, string>> {
+function buildLinkFields({ alerts }: TextPart): Readonly<Record<string, string>> {
   for (const { pageUrl, link, runbookUrl } of alerts) {
     const page = safeWebUrl(pageUrl) ?? safeWebUrl(link)
     if (page !== undefined) return { url: page, url_title: 'Open' }

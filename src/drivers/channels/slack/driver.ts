@@ -2,7 +2,7 @@ import { z } from 'zod'
 import { InMemorySecret } from '../../../config/secret.ts'
 import { duration, secret } from '../../../config/values.ts'
 import type { ChannelDriver, ShortUrlResult } from '../../../ports/notifier.ts'
-import type { SettingsOf } from '../../../ports/settings.ts'
+import type { InferSettings } from '../../../ports/settings.ts'
 import { parseUrlOptions } from '../short-url.ts'
 
 const INVALID_THREAD_MESSAGE = 'expected a message timestamp in quotes, such as "1503435956.000247"'
@@ -32,7 +32,7 @@ export const schema = z.strictObject({
   timeout: duration(100).default(10_000).describe('The timeout for one request.'),
 })
 
-export type SlackSettings = SettingsOf<typeof schema>
+export type SlackSettings = InferSettings<typeof schema>
 
 /** The channel driver for Slack incoming webhooks. */
 export const slackDriver = {

@@ -1,11 +1,11 @@
 import fc from 'fast-check'
 import { describe, expect, it } from 'vitest'
-import { slackErrorOf } from '../../../lab/servers/channels/slack-form.ts'
+import { findSlackError } from '../../../lab/servers/channels/slack-validation.ts'
+import { oneLine } from '../format.ts'
 import { MARKUP_INJECTIONS } from '../testing/markup.ts'
 import { numberedMessage } from '../testing/numbered-message.ts'
 import { sampleAlert, sampleMessage } from '../testing/sample-message.ts'
-import { oneLine } from '../wording.ts'
-import { partsFrom } from './layout.ts'
+import { splitIntoSlackPosts } from './layout.ts'
 
 const MENTION = Array.from({ length: 10 }, (_, nth) => `group:S12345678901234567${nth}`)
 
@@ -13,12 +13,13 @@ describe('the posts of a message', () => {
   it('Slack posts respect every limit and are the same when resumed', () => {
     fc.assert(
       fc.property(numberedMessage, fc.boolean(), (message, plain) => {
-        const parts = [...partsFrom(0, { message, plain, mention: MENTION })]
+        const parts = [...splitIntoSlackPosts(0, { message, plain, mention: MENTION })]
         let from = 0
         for (const [index, { alerts, body }] of parts.entries()) {
-          expect(slackErrorOf(body)).toBeUndefined()
+          expect(findSlackError(body)).toBeUndefined()
           if (body.blocks === undefined) expect(body.text.length).toBeLessThanOrEqual(4000)
-          if (index > 0) expect([...partsFrom(from, { message, plain, mention: MENTION })]).toEqual(parts.slice(index))
+          if (index > 0)
+            expect([...splitIntoSlackPosts(from, { message, plain, mention: MENTION })]).toEqual(parts.slice(index))
           from += alerts
         }
         expect(from).toBe(message.alerts.length)
@@ -37,8 +38,8 @@ describe('the posts of a message', () => {
       [300, 90],
     ] as const) {
       const message = sampleMessage({ alerts: Array.from({ length: count }, () => alert) })
-      const parts = [...partsFrom(0, { message, plain: false, mention: [] })]
-      for (const { body } of parts) expect(slackErrorOf(body)).toBeUndefined()
+      const parts = [...splitIntoSlackPosts(0, { message, plain: false, mention: [] })]
+      for (const { body } of parts) expect(findSlackError(body)).toBeUndefined()
       expect(parts.length).toBeLessThanOrEqual(max)
     }
   })
@@ -46,8 +47,8 @@ describe('the posts of a message', () => {
   it('many short alerts do not exceed the block limit of a Slack post', () => {
     const alerts = Array.from({ length: 100 }, () => sampleAlert({ description: '', timeline: [] }))
     const message = sampleMessage({ alerts, late: 'late' })
-    for (const { body } of partsFrom(0, { message, plain: false, mention: MENTION })) {
-      expect(slackErrorOf(body)).toBeUndefined()
+    for (const { body } of splitIntoSlackPosts(0, { message, plain: false, mention: MENTION })) {
+      expect(findSlackError(body)).toBeUndefined()
       expect(body.blocks?.length).toBeGreaterThan(25)
     }
   })
@@ -59,7 +60,7 @@ describe('the posts of a message', () => {
       alerts: [sampleAlert({ summary: `x ${text}`, description: text })],
     })
     for (const plain of [false, true]) {
-      for (const { body } of partsFrom(0, { message, plain, mention: [] })) {
+      for (const { body } of splitIntoSlackPosts(0, { message, plain, mention: [] })) {
         expect(body.mrkdwn).toBe(false)
         const said = [body.text]
         for (const block of body.blocks ?? []) {

@@ -1,11 +1,11 @@
 import type { Message, MessageAlert } from '../../../ports/notifier.ts'
-import { type EscapeFunction, escapeAndTruncate } from '../fit.ts'
+import { type EscapeFunction, escapeAndTruncate } from '../escape-and-truncate.ts'
+import { alertLines, oneLine, severityLabel, titleContainsSummary, titleLine } from '../format.ts'
 import { alertLinks, linesWithoutLinks } from '../links.ts'
-import { type MessagePart, mapLazily, packIntoGroups, sizePerAlert } from '../parts.ts'
-import { alertLines, oneLine, severityLabel, titleContainsSummary, titleLine } from '../wording.ts'
+import { type MessagePart, mapLazily, packIntoGroups, sizePerAlert } from '../message-parts.ts'
 
 /** A message may have 50 blocks. Each alert takes up to three, and the heading takes the rest. */
-const MAX_ALERTS = 15
+const MAX_ALERTS_PER_POST = 15
 /** Slack has an undocumented limit of just over 13,000 characters for all blocks (`msg_blocks_too_long`). */
 const MAX_TOTAL_BLOCK_LENGTH = 9000
 /** Slack displays longer text poorly (https://docs.slack.dev/changelog/2018-truncating-really-long-messages). */
@@ -27,76 +27,79 @@ export type LayoutOptions = { readonly message: Message; readonly plain: boolean
  * Splits the alerts from index `from` onward into posts. Alerts are shortened more if there are many, but none is
  * omitted. A retry that starts at a later post groups the remaining alerts in the same way.
  */
-export function partsFrom(from: number, layout: LayoutOptions): Iterable<MessagePart<Post>> {
-  return layout.plain ? plainTextPosts(from, layout) : blockPosts(from, layout)
+export function splitIntoSlackPosts(startIndex: number, layout: LayoutOptions): Iterable<MessagePart<Post>> {
+  return layout.plain ? buildPlainTextPosts(startIndex, layout) : buildBlockPosts(startIndex, layout)
 }
 
-function* blockPosts(from: number, layout: LayoutOptions): Generator<MessagePart<Post>> {
+function* buildBlockPosts(startIndex: number, layout: LayoutOptions): Generator<MessagePart<Post>> {
   const { message } = layout
   const max = sizePerAlert(message.alerts.length, { total: 40_000, min: 400, max: MAX_ALERT_LENGTH })
-  const bodies = mapLazily(message.alerts.slice(from), (alert) => blocksOf(alert, message, max))
+  const bodies = mapLazily(message.alerts.slice(startIndex), (alert) => buildAlertBlocks(alert, message, max))
   const text = escapeAndTruncate(titleLine(message), MAX_TITLE_LENGTH, escapeText)
-  let isFirst = from === 0
+  let isFirst = startIndex === 0
   for (const group of packIntoGroups(bodies, {
-    count: MAX_ALERTS,
+    count: MAX_ALERTS_PER_POST,
     size: MAX_TOTAL_BLOCK_LENGTH,
-    sizeOf: blocksLength,
+    measureSize: blocksLength,
   })) {
-    const body = group.flatMap((blocks, nth) => (nth === 0 ? blocks : [DIVIDER, ...blocks]))
-    yield { alerts: group.length, body: { text, mrkdwn: false, blocks: [...headingBlocks(layout, isFirst), ...body] } }
+    const body = group.flatMap((blocks, index) => (index === 0 ? blocks : [DIVIDER, ...blocks]))
+    yield {
+      alerts: group.length,
+      body: { text, mrkdwn: false, blocks: [...buildHeadingBlocks(layout, isFirst), ...body] },
+    }
     isFirst = false
   }
 }
 
-function headingBlocks({ message, mention }: LayoutOptions, isFirst: boolean): Block[] {
+function buildHeadingBlocks({ message, mention }: LayoutOptions, isFirst: boolean): Block[] {
   const title = titleLine(message)
-  if (!isFirst) return [header(title, ' (continued)')]
-  const pinged = formatMentions(message, mention)
+  if (!isFirst) return [headerBlock(title, ' (continued)')]
+  const mentions = formatMentions(message, mention)
   return [
-    header(title),
-    ...(pinged === '' ? [] : [markupSection(pinged)]),
+    headerBlock(title),
+    ...(mentions === '' ? [] : [markupSection(mentions)]),
     ...(message.late === undefined || oneLine(message.late) === ''
       ? []
-      : [section(oneLine(message.late), MAX_DELAY_NOTE_LENGTH)]),
+      : [sectionBlock(oneLine(message.late), MAX_DELAY_NOTE_LENGTH)]),
   ]
 }
 
 /**
  * Renders one alert in at most `max` characters. Links are rendered as text if they would take too much of the room.
  */
-function blocksOf(alert: MessageAlert, message: Message, max: number): Block[] {
-  const head = titleContainsSummary(message) ? [] : [oneLine(`${severityLabel(alert)} ${alert.summary}`)]
-  const found = alertLinks(alert)
-  const row = found.length === 0 ? [] : [linkRow(found)]
-  if (blocksLength(row) > max / 3) return [section([...head, ...alertLines(alert, message)].join('\n'), max)]
-  return [section([...head, ...linesWithoutLinks(alert, message)].join('\n'), max - blocksLength(row)), ...row]
+function buildAlertBlocks(alert: MessageAlert, message: Message, max: number): Block[] {
+  const heading = titleContainsSummary(message) ? [] : [oneLine(`${severityLabel(alert)} ${alert.summary}`)]
+  const links = alertLinks(alert)
+  const row = links.length === 0 ? [] : [linksBlock(links)]
+  if (blocksLength(row) > max / 3) return [sectionBlock([...heading, ...alertLines(alert, message)].join('\n'), max)]
+  return [sectionBlock([...heading, ...linesWithoutLinks(alert, message)].join('\n'), max - blocksLength(row)), ...row]
 }
 
-function* plainTextPosts(from: number, { message, mention }: LayoutOptions): Generator<MessagePart<Post>> {
+function* buildPlainTextPosts(startIndex: number, { message, mention }: LayoutOptions): Generator<MessagePart<Post>> {
   const title = escapeAndTruncate(titleLine(message), MAX_TITLE_LENGTH, escapeText)
-  const late = escapeAndTruncate(oneLine(message.late ?? ''), MAX_DELAY_NOTE_LENGTH, escapeText)
-  const first = [formatMentions(message, mention), title, late].filter((line) => line !== '').join('\n')
-  const next = `${title} (continued)`
-  const room = MAX_PLAIN_TEXT_LENGTH - Math.max(first.length, next.length)
-  const max = sizePerAlert(message.alerts.length, { total: 20_000, min: 400, max: room - 2 })
-  const texts = mapLazily(message.alerts.slice(from), (alert) => {
-    const head = titleContainsSummary(message) ? [] : [oneLine(`${severityLabel(alert)} ${alert.summary}`)]
-    return escapeAndTruncate([...head, ...alertLines(alert, message)].join('\n'), max, escapeText)
+  const delayNote = escapeAndTruncate(oneLine(message.late ?? ''), MAX_DELAY_NOTE_LENGTH, escapeText)
+  const firstHeading = [formatMentions(message, mention), title, delayNote].filter((line) => line !== '').join('\n')
+  const continuedHeading = `${title} (continued)`
+  const availableLength = MAX_PLAIN_TEXT_LENGTH - Math.max(firstHeading.length, continuedHeading.length)
+  const max = sizePerAlert(message.alerts.length, { total: 20_000, min: 400, max: availableLength - 2 })
+  const texts = mapLazily(message.alerts.slice(startIndex), (alert) => {
+    const heading = titleContainsSummary(message) ? [] : [oneLine(`${severityLabel(alert)} ${alert.summary}`)]
+    return escapeAndTruncate([...heading, ...alertLines(alert, message)].join('\n'), max, escapeText)
   })
-  let head = from === 0 ? first : next
+  let heading = startIndex === 0 ? firstHeading : continuedHeading
   for (const group of packIntoGroups(texts, {
     count: MAX_PLAIN_TEXT_LENGTH,
-    size: room,
-    sizeOf: (text) => text.length + 2,
+    size: availableLength,
+    measureSize: (text) => text.length + 2,
   })) {
-    yield { alerts: group.length, body: { text: [head, ...group].join('\n\n'), mrkdwn: false } }
-    head = next
+    yield { alerts: group.length, body: { text: [heading, ...group].join('\n\n'), mrkdwn: false } }
+    heading = continuedHeading
   }
 }
 
 function formatMentions({ kind, status }: Message, mention: readonly string[]): string {
-  const rings = kind === 'test' || (kind === 'alerts' && status === 'firing')
-  return rings ? [...new Set(mention)].map(formatMention).join(' ') : ''
+  const shouldMention = kind === 'test' || (kind === 'alerts' && status === 'firing')
+  return shouldMention ? [...new Set(mention)].map(formatMention).join(' ') : ''
 }
 
 function formatMention(mention: string): string {
@@ -120,13 +123,13 @@ type Block =
 const MAX_HEADER_LENGTH = 150
 const DIVIDER: Block = { type: 'divider' }
 
-export function header(text: string, ending = ''): Block {
-  const beginning = escapeAndTruncate(text, MAX_HEADER_LENGTH - ending.length, escapeText)
-  return { type: 'header', text: { type: 'plain_text', text: `${beginning}${ending}`, emoji: false } }
+export function headerBlock(text: string, suffix = ''): Block {
+  const truncated = escapeAndTruncate(text, MAX_HEADER_LENGTH - suffix.length, escapeText)
+  return { type: 'header', text: { type: 'plain_text', text: `${truncated}${suffix}`, emoji: false } }
 }
 
 /** Builds a section from untrusted text. `max` must not exceed 3000 characters. */
-export function section(text: string, max: number): Block {
+export function sectionBlock(text: string, max: number): Block {
   return { type: 'section', text: { type: 'plain_text', text: escapeAndTruncate(text, max, escapeText), emoji: false } }
 }
 
@@ -135,7 +138,7 @@ export function markupSection(text: string): Block {
   return { type: 'section', text: { type: 'mrkdwn', text, verbatim: true } }
 }
 
-function linkRow(links: readonly { readonly word: string; readonly address: string }[]): Block {
+function linksBlock(links: readonly { readonly word: string; readonly address: string }[]): Block {
   const elements = links.map(({ word, address }) => {
     // `&` is the only special character that an encoded URL can contain.
     return { type: 'mrkdwn', text: `<${address.replaceAll('&', '&amp;')}|${word}>`, verbatim: true } as const

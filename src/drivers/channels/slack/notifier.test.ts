@@ -112,7 +112,7 @@ describe('service failures', () => {
   it('a slow Slack response is awaited', async () => {
     const { server, send } = await bench()
     server.mode = 'slow'
-    server.slowMs = 50
+    server.responseDelayMs = 50
     expect(await send()).toEqual({ ok: true })
   })
 
@@ -124,7 +124,7 @@ describe('service failures', () => {
   ] as const)('the Slack error %s is permanent', async (gone, code) => {
     const { send } = await bench({ gone })
     const refusal = refusalIn(await send())
-    expect(refusal).toMatchObject({ code, advice: 'never' })
+    expect(refusal).toMatchObject({ code, retryAdvice: 'never' })
     expect(refusal.sentence).toContain(gone)
   })
 
@@ -137,7 +137,7 @@ describe('service failures', () => {
     )
     expect(refusalIn(outcome)).toMatchObject({
       code: 'not-found',
-      advice: 'never',
+      retryAdvice: 'never',
       sentence: 'the server returned HTTP 404: no_service',
     })
   })
@@ -151,20 +151,20 @@ describe('service failures', () => {
   it('a rejected Slack message falls back to the plain form and then fails permanently', async () => {
     const { manners, send } = await bench()
     manners.reply = () => ({ status: 400, body: 'invalid_blocks' })
-    expect(refusalIn(await send())).toMatchObject({ code: 'rejected', advice: 'plain' })
-    expect(refusalIn(await send({ plain: true }))).toMatchObject({ code: 'rejected', advice: 'never' })
+    expect(refusalIn(await send())).toMatchObject({ code: 'rejected', retryAdvice: 'plain' })
+    expect(refusalIn(await send({ plain: true }))).toMatchObject({ code: 'rejected', retryAdvice: 'never' })
   })
 
   it.each(['', 'not a url hunter2', 'ftp://hunter2/x'])('the invalid Slack webhook %j is rejected', async (text) => {
     const notifier = new SlackNotifier('ops', { webhook: new InMemorySecret(text), mention: [], timeout: 5000 })
     const outcome = await notifier.send({ message: sampleMessage(), plain: false }, neverAborted)
-    expect(refusalIn(outcome)).toMatchObject({ code: 'rejected', advice: 'later' })
+    expect(refusalIn(outcome)).toMatchObject({ code: 'rejected', retryAdvice: 'later' })
   })
 
   it('an unreadable Slack secret is a retryable failure', async () => {
     const notifier = new SlackNotifier('ops', schema.parse({ webhook: { env: 'NO_SUCH_WEBHOOK' } }))
     const outcome = await notifier.send({ message: sampleMessage(), plain: false }, neverAborted)
-    expect(refusalIn(outcome)).toMatchObject({ code: 'secret-missing', advice: 'later' })
+    expect(refusalIn(outcome)).toMatchObject({ code: 'secret-missing', retryAdvice: 'later' })
   })
 })
 
@@ -178,7 +178,7 @@ describe('a message of several posts', () => {
       const outcome = await send({ message: long, ...(progress === undefined ? {} : { progress }) })
       if (outcome.ok) break
       const refusal = refusalIn(outcome)
-      expect(refusal).toMatchObject({ code: 'rate-limited', advice: 'later' })
+      expect(refusal).toMatchObject({ code: 'rate-limited', retryAdvice: 'later' })
       progress = refusal.progress
       waits.push(refusal.retryAfterMs)
       now += refusal.retryAfterMs ?? 0
@@ -197,7 +197,7 @@ describe('a message of several posts', () => {
       manners.messages.length === 1 ? { status: 400, body: 'invalid_blocks' } : reply(request)
     const refusal = refusalIn(await send({ message: long }))
     manners.reply = reply
-    expect(refusal.advice).toBe('plain')
+    expect(refusal.retryAdvice).toBe('plain')
     expect(await send({ message: long, plain: true, progress: refusal.progress ?? '' })).toEqual({ ok: true })
     expect(findAlertMarkers(manners.messages.map(({ shown }) => shown))).toEqual(
       long.alerts.map((_, nth) => alertMarker(nth)),

@@ -1,5 +1,6 @@
 import { httpCall } from '../../../io/http-client/call.ts'
 import type { Notifier, SendOutcome, SendRequest } from '../../../ports/notifier.ts'
+import { failureWithProgress, isAllSent, type PostResult, readProgress, sendParts } from '../message-parts.ts'
 import {
   catchMissingSecret,
   failureFromStatus,
@@ -8,9 +9,8 @@ import {
   redactedExcerpt,
   sendFailure,
 } from '../outcome.ts'
-import { failureWithProgress, isAllSent, type PostResult, readProgress, sendParts } from '../parts.ts'
 import type { SlackSettings } from './driver.ts'
-import { type Post, partsFrom } from './layout.ts'
+import { type Post, splitIntoSlackPosts } from './layout.ts'
 
 /** Sends messages through a Slack incoming webhook, which cannot read back or edit them. */
 export class SlackNotifier implements Notifier {
@@ -35,14 +35,14 @@ export class SlackNotifier implements Notifier {
           'the webhook URL is not of the form https://hooks.slack.com/services/T/B/X',
         )
       }
-      const before = readProgress(progress)
-      const isSent = isAllSent(before, message.alerts.length)
-      const parts = isSent ? [] : partsFrom(before.alerts, { message, plain, mention })
-      const way = { withinMs: timeout, signal, now: () => performance.now() }
-      const end = await sendParts(parts, before, (post) => this.#post(url, post, signal), way)
-      return end.stopped === undefined
+      const initialProgress = readProgress(progress)
+      const isSent = isAllSent(initialProgress, message.alerts.length)
+      const parts = isSent ? [] : splitIntoSlackPosts(initialProgress.alerts, { message, plain, mention })
+      const options = { timeLimitMs: timeout, signal, now: () => performance.now() }
+      const result = await sendParts(parts, initialProgress, (post) => this.#post(url, post, signal), options)
+      return result.stopped === undefined
         ? { ok: true }
-        : failureWithProgress(permanentIfAlreadyPlain(end.stopped, plain), end.progress)
+        : failureWithProgress(permanentIfAlreadyPlain(result.stopped, plain), result.progress)
     })
   }
 
@@ -51,20 +51,20 @@ export class SlackNotifier implements Notifier {
   /** Sends one post. Slack returns no ID for it, so the literal `ok` is used as the ID. */
   async #post(url: URL, post: Post, signal: AbortSignal): Promise<PostResult> {
     const { thread, timeout } = this.#settings
-    const answer = await httpCall({
+    const response = await httpCall({
       url: url.href,
       headers: { 'content-type': 'application/json; charset=utf-8' },
       body: JSON.stringify({ ...post, thread_ts: thread }),
       timeoutMs: timeout,
       signal,
     })
-    if (!answer.ok) return noResponseFailure(answer)
-    const words = redactedExcerpt(answer.text, [
+    if (!response.ok) return noResponseFailure(response)
+    const detail = redactedExcerpt(response.text, [
       url.pathname,
       ...url.pathname.split('/').filter((part) => part.length > 7),
     ])
-    if (answer.status !== 200) return failureFromStatus(answer, words)
-    if (answer.text.trim() === 'ok') return { ok: true, id: 'ok' }
+    if (response.status !== 200) return failureFromStatus(response, detail)
+    if (response.text.trim() === 'ok') return { ok: true, id: 'ok' }
     const sentence = 'the response (HTTP 200) is not from Slack: check the webhook URL'
     return sendFailure('malformed-answer', 'later', sentence, { mayHaveArrived: true })
   }

@@ -2,7 +2,7 @@ import { z } from 'zod'
 import { InMemorySecret } from '../../../config/secret.ts'
 import { duration, secret } from '../../../config/values.ts'
 import type { ChannelDriver, ShortUrlResult } from '../../../ports/notifier.ts'
-import type { SettingsOf } from '../../../ports/settings.ts'
+import type { InferSettings } from '../../../ports/settings.ts'
 import { parseUrlOptions } from '../short-url.ts'
 
 const INVALID_CHAT_MESSAGE =
@@ -18,7 +18,7 @@ const chatSchema = () =>
 export const schema = z.strictObject({
   token: secret('token').describe('The bot token issued by BotFather.'),
   chats: z
-    .union([chatSchema().transform((one) => [one]), z.array(chatSchema()).min(1).max(20)], {
+    .union([chatSchema().transform((chat) => [chat]), z.array(chatSchema()).min(1).max(20)], {
       error: INVALID_CHAT_MESSAGE,
     })
     .describe(
@@ -37,7 +37,7 @@ export const schema = z.strictObject({
   timeout: duration(100).default(10_000).describe('The timeout for one request.'),
 })
 
-export type TelegramSettings = SettingsOf<typeof schema>
+export type TelegramSettings = InferSettings<typeof schema>
 
 /** The channel driver for Telegram bots. */
 export const telegramDriver = {
@@ -68,7 +68,7 @@ export function fromUrl(url: URL): ShortUrlResult<TelegramSettings> {
   if (options === undefined || url.search === '') {
     return { ok: false, sentence: 'the only supported query parameters are chats and notification' }
   }
-  const silent = options.isYes('notification', true) === false
+  const silent = options.getBoolean('notification', true) === false
   const parsed = schema.omit({ token: true }).safeParse({ chats, silent })
   if (!parsed.success) return { ok: false, sentence: `chats: ${parsed.error.issues[0]?.message}` }
   return { ok: true, settings: { ...parsed.data, token: new InMemorySecret(`${username}:${password}`) } }

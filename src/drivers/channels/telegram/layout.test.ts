@@ -1,11 +1,11 @@
 import fc from 'fast-check'
 import { describe, expect, it } from 'vitest'
 import { parseHtml } from '../../../lab/servers/channels/telegram-html.ts'
+import { oneLine } from '../format.ts'
 import { MARKUP_INJECTIONS } from '../testing/markup.ts'
 import { alertMarker, findAlertMarkers, numberedMessage } from '../testing/numbered-message.ts'
 import { sampleAlert, sampleMessage } from '../testing/sample-message.ts'
-import { oneLine } from '../wording.ts'
-import { type Post, partsFrom } from './layout.ts'
+import { type Post, splitIntoTelegramPosts } from './layout.ts'
 
 function shownBy({ text, parse_mode }: Post): string {
   if (parse_mode === undefined) return text
@@ -18,14 +18,14 @@ describe('the posts of a message', () => {
   it('Telegram posts respect the limit, keep all alerts in order and are the same when resumed', () => {
     fc.assert(
       fc.property(numberedMessage, fc.boolean(), (message, plain) => {
-        const parts = [...partsFrom(0, message, plain)]
+        const parts = [...splitIntoTelegramPosts(0, message, plain)]
         let from = 0
         for (const [index, { alerts, body }] of parts.entries()) {
           const shown = shownBy(body)
           expect(shown.length).toBeGreaterThan(0)
           expect(shown.length).toBeLessThanOrEqual(4096)
           expect(findAlertMarkers(shown)).toEqual(Array.from({ length: alerts }, (_, nth) => alertMarker(from + nth)))
-          if (index > 0) expect([...partsFrom(from, message, plain)]).toEqual(parts.slice(index))
+          if (index > 0) expect([...splitIntoTelegramPosts(from, message, plain)]).toEqual(parts.slice(index))
           from += alerts
         }
         expect(from).toBe(message.alerts.length)
@@ -36,7 +36,7 @@ describe('the posts of a message', () => {
 
   it('escapes do not count towards the length of a Telegram post', () => {
     const message = sampleMessage({ alerts: [sampleAlert({ description: '&'.repeat(5000) })] })
-    const [post] = partsFrom(0, message, false)
+    const [post] = splitIntoTelegramPosts(0, message, false)
     expect(shownBy(post!.body).length).toBeGreaterThan(4000)
     expect(post!.body.text.length).toBeGreaterThan(15_000)
   })
@@ -44,7 +44,9 @@ describe('the posts of a message', () => {
   it('many long alerts take only a few Telegram posts', () => {
     const alert = sampleAlert({ description: '<&>'.repeat(10_000) })
     const posts = (count: number) => {
-      return [...partsFrom(0, sampleMessage({ alerts: Array.from({ length: count }, () => alert) }), false)].length
+      return [
+        ...splitIntoTelegramPosts(0, sampleMessage({ alerts: Array.from({ length: count }, () => alert) }), false),
+      ].length
     }
     expect([1, 5, 10, 100, 1000].map(posts)).toEqual([1, 5, 5, 13, 125])
   })
@@ -53,7 +55,7 @@ describe('the posts of a message', () => {
     const alert = sampleAlert({ summary: `x ${text}`, description: text })
     const message = sampleMessage({ title: text, late: text, alerts: [alert] })
     for (const plain of [false, true]) {
-      for (const { body } of partsFrom(0, message, plain)) {
+      for (const { body } of splitIntoTelegramPosts(0, message, plain)) {
         const shown = shownBy(body)
         expect(shown.replaceAll('\u2060', '')).toContain(oneLine(text))
         expect(shown).not.toMatch(/(?<!\w)@[A-Za-z]/)
@@ -67,9 +69,9 @@ describe('the posts of a message', () => {
 
   it('a link in a Telegram post is rendered as a link and cannot inject markup', () => {
     const runbookUrl = 'https://example.org/?a=1&b="><b>x</b>'
-    const [post] = partsFrom(0, sampleMessage({ alerts: [sampleAlert({ runbookUrl })] }), false)
+    const [post] = splitIntoTelegramPosts(0, sampleMessage({ alerts: [sampleAlert({ runbookUrl })] }), false)
     expect(parseHtml(post!.body.text)).toMatchObject({ links: ['https://example.org/?a=1&b=%22%3E%3Cb%3Ex%3C/b%3E'] })
-    const [plain] = partsFrom(0, sampleMessage({ alerts: [sampleAlert({ runbookUrl })] }), true)
+    const [plain] = splitIntoTelegramPosts(0, sampleMessage({ alerts: [sampleAlert({ runbookUrl })] }), true)
     expect(plain!.body.text.split('\n').at(-1)).toBe('Runbook: https://example.org/?a=1&b=%22%3E%3Cb%3Ex%3C/b%3E')
   })
 })

@@ -137,7 +137,7 @@ describe('service failures', () => {
   it('a slow Telegram response is awaited', async () => {
     const { server, send } = await bench()
     server.mode = 'slow'
-    server.slowMs = 50
+    server.responseDelayMs = 50
     expect(await send()).toMatchObject({ ok: true })
   })
 
@@ -166,14 +166,14 @@ describe('service failures', () => {
     ],
   ] as const)('a Telegram failure is permanent: %s', async (_, options, settings, code, sentence) => {
     const { send } = await bench(options, settings)
-    expect(refusalIn(await send())).toMatchObject({ code, sentence, advice: 'never', mayHaveArrived: false })
+    expect(refusalIn(await send())).toMatchObject({ code, sentence, retryAdvice: 'never', mayHaveArrived: false })
   })
 
   it('a rejected Telegram message falls back to the plain form and then fails permanently', async () => {
     const { manners, send } = await bench()
     manners.reply = () => ({ status: 400, body: '{"ok":false,"description":"Bad Request: can\'t parse entities"}' })
-    expect(refusalIn(await send())).toMatchObject({ code: 'rejected', advice: 'plain' })
-    expect(refusalIn(await send({ plain: true }))).toMatchObject({ code: 'rejected', advice: 'never' })
+    expect(refusalIn(await send())).toMatchObject({ code: 'rejected', retryAdvice: 'plain' })
+    expect(refusalIn(await send({ plain: true }))).toMatchObject({ code: 'rejected', retryAdvice: 'never' })
   })
 
   it.each(['', 'hunter2', '123456:hunter2/../x', '123456 :hunter2'])(
@@ -183,7 +183,7 @@ describe('service failures', () => {
       const settings = schema.omit({ token: true }).parse({ chats: A, apiUrl: server.url })
       const notifier = new TelegramNotifier('ops', { ...settings, token: new InMemorySecret(text) })
       const outcome = await notifier.send({ message: sampleMessage(), plain: false }, neverAborted)
-      expect(refusalIn(outcome)).toMatchObject({ code: 'rejected', advice: 'later' })
+      expect(refusalIn(outcome)).toMatchObject({ code: 'rejected', retryAdvice: 'later' })
       expect(server.requests).toEqual([])
     },
   )
@@ -191,7 +191,7 @@ describe('service failures', () => {
   it('an unreadable Telegram token is a retryable failure', async () => {
     const notifier = new TelegramNotifier('ops', schema.parse({ token: { env: 'NO_SUCH_TOKEN' }, chats: 1 }))
     const outcome = await notifier.send({ message: sampleMessage(), plain: false }, neverAborted)
-    expect(refusalIn(outcome)).toMatchObject({ code: 'secret-missing', advice: 'later' })
+    expect(refusalIn(outcome)).toMatchObject({ code: 'secret-missing', retryAdvice: 'later' })
   })
 
   it('a token that Telegram echoes is redacted', async () => {
@@ -219,7 +219,7 @@ describe('several chats', () => {
       { chats: [A, B, C] },
     )
     const refusal = refusalIn(await send())
-    expect(refusal).toMatchObject({ code: 'rejected', advice: 'never' })
+    expect(refusal).toMatchObject({ code: 'rejected', retryAdvice: 'never' })
     expect(refusal.sentence).toBe(
       '2 of 3 chats received the message; chat -200: the server returned HTTP 403: Forbidden: bot was kicked from the supergroup chat',
     )
@@ -231,7 +231,7 @@ describe('several chats', () => {
   it('the remaining chats are skipped while Telegram is down', async () => {
     const { server, send } = await bench({}, { chats: [A, B, C] })
     server.mode = 'error'
-    expect(refusalIn(await send())).toMatchObject({ code: 'server-error', advice: 'later' })
+    expect(refusalIn(await send())).toMatchObject({ code: 'server-error', retryAdvice: 'later' })
     expect(server.requests).toHaveLength(1)
   })
 
@@ -244,7 +244,7 @@ describe('several chats', () => {
     const notifier = make()
     const message = longMessage(5)
     const first = refusalIn(await send({ message }, notifier))
-    expect(first).toMatchObject({ code: 'rate-limited', advice: 'later', retryAfterMs: 20_000 })
+    expect(first).toMatchObject({ code: 'rate-limited', retryAdvice: 'later', retryAfterMs: 20_000 })
     expect(manners.messages.map(({ chat }) => chat)).toEqual([A, B])
     // The rate limit has not expired, so no request is sent.
     const asked = server.requests.length
@@ -318,7 +318,7 @@ describe('an edit', () => {
     const ref = refIn(await send())
     manners.deleteMessage(101)
     const refusal = refusalIn(await send({ message: resolved, edit: ref }))
-    expect(refusal).toMatchObject({ code: 'not-found', advice: 'anew' })
+    expect(refusal).toMatchObject({ code: 'not-found', retryAdvice: 'anew' })
     expect(refusal.progress).toBeUndefined()
   })
 
@@ -331,15 +331,15 @@ describe('an edit', () => {
     const { manners, send } = await bench()
     const ref = refIn(await send())
     manners.blockEdits(101, description)
-    expect(refusalIn(await send({ message: resolved, edit: ref }))).toMatchObject({ advice: 'anew' })
+    expect(refusalIn(await send({ message: resolved, edit: ref }))).toMatchObject({ retryAdvice: 'anew' })
   })
 
   it('an edit that is rejected for an unknown reason is retried in the plain form and then as a new message', async () => {
     const { manners, send } = await bench()
     const ref = refIn(await send())
     manners.blockEdits(101, 'SOMETHING_NEW')
-    expect(refusalIn(await send({ message: resolved, edit: ref }))).toMatchObject({ advice: 'plain' })
-    expect(refusalIn(await send({ message: resolved, edit: ref, plain: true }))).toMatchObject({ advice: 'anew' })
+    expect(refusalIn(await send({ message: resolved, edit: ref }))).toMatchObject({ retryAdvice: 'plain' })
+    expect(refusalIn(await send({ message: resolved, edit: ref, plain: true }))).toMatchObject({ retryAdvice: 'anew' })
   })
 
   it('a Telegram edit with an invalid reference sends a new message', async () => {

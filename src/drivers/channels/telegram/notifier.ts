@@ -2,15 +2,6 @@ import { parseJsonObject } from '../../../core/json.ts'
 import { type HttpFailure, type HttpResponse, httpCall } from '../../../io/http-client/call.ts'
 import type { Notifier, SendOutcome, SendRequest } from '../../../ports/notifier.ts'
 import {
-  catchMissingSecret,
-  failureFromStatus,
-  noResponseFailure,
-  permanentIfAlreadyPlain,
-  redactedExcerpt,
-  resendIfEditRejected,
-  sendFailure,
-} from '../outcome.ts'
-import {
   isAllSent,
   NO_PROGRESS,
   type PostFailure,
@@ -19,9 +10,18 @@ import {
   parseProgress,
   sendParts,
   waitForRateLimit,
-} from '../parts.ts'
+} from '../message-parts.ts'
+import {
+  catchMissingSecret,
+  failureFromStatus,
+  noResponseFailure,
+  permanentIfAlreadyPlain,
+  redactedExcerpt,
+  resendIfEditRejected,
+  sendFailure,
+} from '../outcome.ts'
 import type { TelegramSettings } from './driver.ts'
-import { type Post, partsFrom } from './layout.ts'
+import { type Post, splitIntoTelegramPosts } from './layout.ts'
 
 /** The delivery progress of a message in each chat. */
 type ProgressByChat = Readonly<Record<string, Progress>>
@@ -56,18 +56,18 @@ export class TelegramNotifier implements Notifier {
     return catchMissingSecret(async () => {
       if (!this.#client.hasValidToken())
         return sendFailure('rejected', 'later', 'the token is not of the form 123456:ABC-DEF')
-      const before = parseChatProgress(request.progress)
-      const old = parseChatProgress(request.edit)
-      let reached: ProgressByChat = before
-      const refusals: ChatFailure[] = []
+      const initialProgress = parseChatProgress(request.progress)
+      const original = parseChatProgress(request.edit)
+      let progressByChat: ProgressByChat = initialProgress
+      const failures: ChatFailure[] = []
       for (const chat of this.#settings.chats) {
-        const { progress, stopped } = await this.#sendTo(chat, request, before[chat], old[chat], signal)
-        reached = { ...reached, [chat]: progress }
-        if (stopped !== undefined) refusals.push({ chat, refusal: stopped })
+        const { progress, stopped } = await this.#sendTo(chat, request, initialProgress[chat], original[chat], signal)
+        progressByChat = { ...progressByChat, [chat]: progress }
+        if (stopped !== undefined) failures.push({ chat, refusal: stopped })
         // The service itself is failing, so the remaining chats would fail too.
         if (stopped !== undefined && isServiceFailure(stopped)) break
       }
-      return this.#combineOutcomes(reached, refusals, request)
+      return this.#combineOutcomes(progressByChat, failures, request)
     })
   }
 
@@ -76,69 +76,80 @@ export class TelegramNotifier implements Notifier {
   async #sendTo(
     chat: string,
     { message, plain }: SendRequest,
-    before = NO_PROGRESS,
-    { ids: old } = NO_PROGRESS,
+    initialProgress = NO_PROGRESS,
+    { ids: original } = NO_PROGRESS,
     signal: AbortSignal,
   ): Promise<{ readonly progress: Progress; readonly stopped?: PostFailure }> {
-    if (isAllSent(before, message.alerts.length)) return { progress: before }
-    const waiting = await waitForRateLimit((this.#rateLimitedUntil.get(chat) ?? 0) - this.#now(), signal)
-    if (waiting !== undefined) return { progress: before, stopped: waiting }
+    if (isAllSent(initialProgress, message.alerts.length)) return { progress: initialProgress }
+    const rateLimitFailure = await waitForRateLimit((this.#rateLimitedUntil.get(chat) ?? 0) - this.#now(), signal)
+    if (rateLimitFailure !== undefined) return { progress: initialProgress, stopped: rateLimitFailure }
     const post = async (body: Post, index: number) => {
-      const id = old[index]
+      const id = original[index]
       if (id === undefined) return this.#client.post(chat, body, signal)
       const edited = await this.#client.edit(chat, id, body, signal)
       // If the edit failed because the chat has blocked the bot, no new message is sent in its place. A new message
       // would be blocked too, and the other chats would get a duplicate.
-      return !edited.ok && edited.advice === 'never' ? edited : resendIfEditRejected(edited, plain)
+      return !edited.ok && edited.retryAdvice === 'never' ? edited : resendIfEditRejected(edited, plain)
     }
-    const way = { withinMs: this.#settings.timeout, signal, now: this.#now }
-    const end = await sendParts(partsFrom(before.alerts, message, plain), before, post, way)
-    if (end.stopped !== undefined) {
-      const { code, retryAfterMs = 0 } = end.stopped
+    const options = { timeLimitMs: this.#settings.timeout, signal, now: this.#now }
+    const result = await sendParts(
+      splitIntoTelegramPosts(initialProgress.alerts, message, plain),
+      initialProgress,
+      post,
+      options,
+    )
+    if (result.stopped !== undefined) {
+      const { code, retryAfterMs = 0 } = result.stopped
       if (code === 'rate-limited') this.#rateLimitedUntil.set(chat, this.#now() + retryAfterMs)
-      return end
+      return result
     }
     // The edited message may need fewer posts than the original, so the surplus posts are deleted.
-    for (const id of old.slice(end.progress.ids.length)) await this.#client.remove(chat, id, signal)
-    return end
+    for (const id of original.slice(result.progress.ids.length)) await this.#client.remove(chat, id, signal)
+    return result
   }
 
   #combineOutcomes(
-    reached: ProgressByChat,
-    refusals: readonly ChatFailure[],
+    progressByChat: ProgressByChat,
+    failures: readonly ChatFailure[],
     { message, plain }: SendRequest,
   ): SendOutcome {
-    const written = Object.fromEntries(Object.entries(reached).filter(([, { ids }]) => ids.length > 0))
-    const advice = RETRY_ADVICE_PRIORITY.find((wanted) => refusals.some(({ refusal }) => refusal.advice === wanted))
-    const first = refusals.find(({ refusal }) => refusal.advice === advice)
-    if (first === undefined) return { ok: true, ref: JSON.stringify(written) }
-    const waits = refusals.flatMap(({ refusal }) => refusal.retryAfterMs ?? [])
+    const nonEmptyProgress = Object.fromEntries(Object.entries(progressByChat).filter(([, { ids }]) => ids.length > 0))
+    const advice = RETRY_ADVICE_PRIORITY.find((candidate) =>
+      failures.some(({ refusal }) => refusal.retryAdvice === candidate),
+    )
+    const first = failures.find(({ refusal }) => refusal.retryAdvice === advice)
+    if (first === undefined) return { ok: true, ref: JSON.stringify(nonEmptyProgress) }
+    const retryDelaysMs = failures.flatMap(({ refusal }) => refusal.retryAfterMs ?? [])
     const refusal = permanentIfAlreadyPlain(first.refusal, plain)
-    const all = this.#settings.chats.length
-    const sent = Object.values(reached).filter((progress) => isAllSent(progress, message.alerts.length)).length
+    const chatCount = this.#settings.chats.length
+    const sentCount = Object.values(progressByChat).filter((progress) =>
+      isAllSent(progress, message.alerts.length),
+    ).length
     return {
       ...refusal,
       sentence:
-        all === 1
+        chatCount === 1
           ? refusal.sentence
-          : `${sent} of ${all} chats received the message; chat ${first.chat}: ${refusal.sentence}`,
+          : `${sentCount} of ${chatCount} chats received the message; chat ${first.chat}: ${refusal.sentence}`,
       // The shortest delay is enough, because chats with a longer rate limit are skipped on the retry.
-      ...(waits.length === 0 ? {} : { retryAfterMs: Math.min(...waits) }),
-      mayHaveArrived: refusals.some(({ refusal: { mayHaveArrived } }) => mayHaveArrived),
-      ...(advice === 'anew' || Object.keys(written).length === 0 ? {} : { progress: JSON.stringify(written) }),
+      ...(retryDelaysMs.length === 0 ? {} : { retryAfterMs: Math.min(...retryDelaysMs) }),
+      mayHaveArrived: failures.some(({ refusal: { mayHaveArrived } }) => mayHaveArrived),
+      ...(advice === 'anew' || Object.keys(nonEmptyProgress).length === 0
+        ? {}
+        : { progress: JSON.stringify(nonEmptyProgress) }),
     }
   }
 }
 
-function isServiceFailure({ code, advice }: PostFailure): boolean {
-  return (advice === 'later' && code !== 'rate-limited') || code === 'credentials-refused'
+function isServiceFailure({ code, retryAdvice }: PostFailure): boolean {
+  return (retryAdvice === 'later' && code !== 'rate-limited') || code === 'credentials-refused'
 }
 
 /** Parses the progress from an earlier attempt. Invalid input means that nothing has been sent. */
 function parseChatProgress(text: string | undefined): ProgressByChat {
-  const found = Object.entries(parseJsonObject(text ?? '') ?? {})
+  const entries = Object.entries(parseJsonObject(text ?? '') ?? {})
   return Object.fromEntries(
-    found.flatMap(([chat, value]) => {
+    entries.flatMap(([chat, value]) => {
       const progress = parseProgress(value)
       return progress === undefined ? [] : [[chat, progress]]
     }),
@@ -173,17 +184,17 @@ class TelegramClient {
     return toPostResult(await this.#callWithMigration('sendMessage', token, id, { ...post, ...options }, signal), token)
   }
 
-  async edit(chat: string, message: string, post: Post, signal: AbortSignal): Promise<PostResult> {
+  async edit(chat: string, messageId: string, post: Post, signal: AbortSignal): Promise<PostResult> {
     const [id = ''] = chat.split(':')
     const token = this.#token()
-    const body = { ...post, message_id: Number(message), ...NO_LINK_PREVIEW }
-    return toPostResult(await this.#callWithMigration('editMessageText', token, id, body, signal), token, message)
+    const body = { ...post, message_id: Number(messageId), ...NO_LINK_PREVIEW }
+    return toPostResult(await this.#callWithMigration('editMessageText', token, id, body, signal), token, messageId)
   }
 
   /** Deletes a post and ignores failures. For example, Telegram does not delete messages older than two days. */
-  async remove(chat: string, message: string, signal: AbortSignal): Promise<void> {
+  async remove(chat: string, messageId: string, signal: AbortSignal): Promise<void> {
     const [id = ''] = chat.split(':')
-    await this.#callWithMigration('deleteMessage', this.#token(), id, { message_id: Number(message) }, signal)
+    await this.#callWithMigration('deleteMessage', this.#token(), id, { message_id: Number(messageId) }, signal)
   }
 
   #token(): string {
@@ -191,11 +202,11 @@ class TelegramClient {
   }
 
   async #callWithMigration(method: string, token: string, id: string, body: object, signal: AbortSignal) {
-    const answer = await this.#call(method, token, this.#migratedChats.get(id) ?? id, body, signal)
-    const moved = migratedChatId(answer)
-    if (moved === undefined) return answer
-    this.#migratedChats.set(id, moved)
-    return this.#call(method, token, moved, body, signal)
+    const response = await this.#call(method, token, this.#migratedChats.get(id) ?? id, body, signal)
+    const newChatId = parseMigratedChatId(response)
+    if (newChatId === undefined) return response
+    this.#migratedChats.set(id, newChatId)
+    return this.#call(method, token, newChatId, body, signal)
   }
 
   #call(
@@ -226,27 +237,27 @@ type TelegramResponse = {
   readonly parameters?: { readonly retry_after?: unknown; readonly migrate_to_chat_id?: unknown }
 }
 
-const CHAT_NOT_FOUND =
+const CHAT_NOT_FOUND_PATTERN =
   /chat not found|message thread not found|group is deactivated|PEER_ID_INVALID|TOPIC_(?:CLOSED|DELETED)/i
 /**
  * Matches errors for edits that can never succeed. The Bot API passes on the upper-case codes from Telegram's servers.
  */
-const MESSAGE_NOT_EDITABLE =
+const NOT_EDITABLE_PATTERN =
   /message to edit not found|message can't be edited|no text in the message to edit|MESSAGE_(?:ID_INVALID|EDIT_TIME_EXPIRED|AUTHOR_REQUIRED)/i
 
 /**
  * Interprets the response to a post or an edit. `edited` is the ID of the edited message. An edit that changes nothing
  * succeeds.
  */
-function toPostResult(answer: HttpResponse | HttpFailure, token: string, edited?: string): PostResult {
-  if (!answer.ok) return noResponseFailure(answer)
-  const said = bodyOf(answer)
-  if (answer.status !== 200) {
-    if (edited !== undefined && /message is not modified/i.test(String(said?.description)))
-      return { ok: true, id: edited }
-    return failureFromResponse(answer, said, token)
+function toPostResult(response: HttpResponse | HttpFailure, token: string, editedId?: string): PostResult {
+  if (!response.ok) return noResponseFailure(response)
+  const body = parseResponseBody(response)
+  if (response.status !== 200) {
+    if (editedId !== undefined && /message is not modified/i.test(String(body?.description)))
+      return { ok: true, id: editedId }
+    return failureFromResponse(response, body, token)
   }
-  const id = typeof said?.result === 'object' && said.ok === true ? said.result?.message_id : undefined
+  const id = typeof body?.result === 'object' && body.ok === true ? body.result?.message_id : undefined
   if (typeof id !== 'number') {
     const sentence = 'the response (HTTP 200) is not from Telegram: check apiUrl'
     return sendFailure('malformed-answer', 'later', sentence, { mayHaveArrived: true })
@@ -255,24 +266,27 @@ function toPostResult(answer: HttpResponse | HttpFailure, token: string, edited?
 }
 
 /** Returns the new chat ID if the response says that the group has become a supergroup. */
-export function migratedChatId(answer: HttpResponse | HttpFailure): string | undefined {
-  const id = answer.ok && answer.status === 400 ? bodyOf(answer)?.parameters?.migrate_to_chat_id : undefined
+export function parseMigratedChatId(response: HttpResponse | HttpFailure): string | undefined {
+  const id =
+    response.ok && response.status === 400 ? parseResponseBody(response)?.parameters?.migrate_to_chat_id : undefined
   return Number.isInteger(id) ? String(id) : undefined
 }
 
-function failureFromResponse(answer: HttpResponse, said: TelegramResponse | undefined, token: string): PostFailure {
-  const { status } = answer
+function failureFromResponse(response: HttpResponse, body: TelegramResponse | undefined, token: string): PostFailure {
+  const { status } = response
   const secrets = [token, token.split(':')[1] ?? '']
-  const words = redactedExcerpt(typeof said?.description === 'string' ? said.description : answer.text, secrets)
-  const sentence = `the server returned HTTP ${status}: ${words}`
+  const detail = redactedExcerpt(typeof body?.description === 'string' ? body.description : response.text, secrets)
+  const sentence = `the server returned HTTP ${status}: ${detail}`
   if (status === 429) {
-    const seconds = said?.parameters?.retry_after
-    const askedMs =
+    const seconds = body?.parameters?.retry_after
+    const requestedDelayMs =
       typeof seconds === 'number' && seconds >= 0 && seconds <= 86_400 ? Math.ceil(seconds * 1000) : undefined
-    return sendFailure('rate-limited', 'later', sentence, { retryAfterMs: askedMs ?? answer.retryAfterMs ?? 1000 })
+    return sendFailure('rate-limited', 'later', sentence, {
+      retryAfterMs: requestedDelayMs ?? response.retryAfterMs ?? 1000,
+    })
   }
-  if (status === 400 && MESSAGE_NOT_EDITABLE.test(words)) return sendFailure('not-found', 'anew', sentence)
-  if (status === 400 && CHAT_NOT_FOUND.test(words)) return sendFailure('not-found', 'never', sentence)
+  if (status === 400 && NOT_EDITABLE_PATTERN.test(detail)) return sendFailure('not-found', 'anew', sentence)
+  if (status === 400 && CHAT_NOT_FOUND_PATTERN.test(detail)) return sendFailure('not-found', 'never', sentence)
   // The bot was removed from this chat or blocked in it. Other chats may still work.
   if (status === 403) return sendFailure('rejected', 'never', sentence)
   if (status === 404)
@@ -281,9 +295,9 @@ function failureFromResponse(answer: HttpResponse, said: TelegramResponse | unde
       'never',
       `${sentence}: the bot does not exist, or apiUrl does not point to a Bot API server`,
     )
-  return failureFromStatus(answer, words)
+  return failureFromStatus(response, detail)
 }
 
-function bodyOf({ text }: HttpResponse): TelegramResponse | undefined {
+function parseResponseBody({ text }: HttpResponse): TelegramResponse | undefined {
   return parseJsonObject(text)
 }

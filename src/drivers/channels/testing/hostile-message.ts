@@ -1,6 +1,6 @@
 import fc from 'fast-check'
 import type { Message, MessageAlert } from '../../../ports/notifier.ts'
-import { oneLine, severityLabel, titleContainsSummary } from '../wording.ts'
+import { oneLine, severityLabel, titleContainsSummary } from '../format.ts'
 
 const MALICIOUS_STRINGS = [
   '<b>bold</b><script>alert(1)</script>',
@@ -108,20 +108,20 @@ export const hostileMessage: fc.Arbitrary<Message> = fc.record(
 /** Returns the indexes of the alerts whose summaries do not appear in the texts in the expected order. */
 export function missingAlertIndexes(texts: readonly string[], message: Message): readonly number[] {
   if (titleContainsSummary(message)) return []
-  const all = texts.join('\n')
-  let from = 0
+  const combinedText = texts.join('\n')
+  let offset = 0
   return message.alerts.flatMap(({ status, severity, summary }, index) => {
-    const words = oneLine(`${severityLabel({ status, severity })} ${summary}`)
-    const at = all.indexOf(
-      words
+    const headline = oneLine(`${severityLabel({ status, severity })} ${summary}`)
+    const position = combinedText.indexOf(
+      headline
         .slice(0, 35)
         .toWellFormed()
         .replace(/\ufffd$/, '')
         .trimEnd(),
-      from,
+      offset,
     )
-    if (at < 0) return [index]
-    from = at + 1
+    if (position < 0) return [index]
+    offset = position + 1
     return []
   })
 }

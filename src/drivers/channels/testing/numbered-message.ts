@@ -2,9 +2,9 @@ import type fc from 'fast-check'
 import type { Message } from '../../../ports/notifier.ts'
 import { hostileMessage } from './hostile-message.ts'
 
-/** Returns the marker that starts the summary of the `nth` alert. It survives escaping and truncation. */
-export function alertMarker(nth: number): string {
-  return `alert${nth}of`
+/** Returns the marker that starts the summary of the `index` alert. It survives escaping and truncation. */
+export function alertMarker(index: number): string {
+  return `alert${index}of`
 }
 
 /** Returns the alert markers in the sent data, in order. */
@@ -15,5 +15,5 @@ export function findAlertMarkers(sent: unknown): string[] {
 /** Generates worst-case messages in which each alert has a unique marker. */
 export const numberedMessage: fc.Arbitrary<Message> = hostileMessage.map((message) => ({
   ...message,
-  alerts: message.alerts.map((alert, nth) => ({ ...alert, summary: `${alertMarker(nth)} ${alert.summary}` })),
+  alerts: message.alerts.map((alert, index) => ({ ...alert, summary: `${alertMarker(index)} ${alert.summary}` })),
 }))

@@ -3,7 +3,7 @@ import { InMemorySecret, type Revealable } from '../../../config/secret.ts'
 import { duration, secret } from '../../../config/values.ts'
 import { tlsSchema } from '../../../io/tls/pinning.ts'
 import type { ChannelDriver, ShortUrlResult } from '../../../ports/notifier.ts'
-import type { SettingsOf } from '../../../ports/settings.ts'
+import type { InferSettings } from '../../../ports/settings.ts'
 import { invalidShortUrl, parseYesNo } from '../short-url.ts'
 
 const HEADER_NAME = /^[A-Za-z0-9!#$%&'*+.^_`|~-]{1,100}$/
@@ -53,7 +53,7 @@ function isWebAddress(text: string): boolean {
 }
 
 const METHODS = ['POST', 'PUT', 'PATCH', 'GET'] as const
-export type Method = (typeof METHODS)[number]
+export type WebhookMethod = (typeof METHODS)[number]
 
 /** The body format that a short URL specifies. */
 export type BodyFormat = {
@@ -68,9 +68,9 @@ export type BodyFormat = {
   readonly extra: Readonly<Record<string, Revealable>>
 }
 
-export type WebhookSettings = SettingsOf<typeof schema> & {
+export type WebhookSettings = InferSettings<typeof schema> & {
   /** Only a short URL can set the method and the body format. */
-  readonly method?: Method
+  readonly method?: WebhookMethod
   readonly form?: BodyFormat
 }
 
@@ -98,7 +98,7 @@ const FORBIDDEN_URL_HEADERS =
 /**
  * The parameters of a short URL, grouped by purpose. `kept` holds those of the target URL in their original encoding.
  */
-type Query = {
+type ClassifiedQuery = {
   readonly kept: readonly string[]
   readonly headers: ReadonlyMap<string, string>
   readonly extra: ReadonlyMap<string, string>
@@ -120,25 +120,25 @@ export function fromUrl(url: URL): ShortUrlResult<WebhookSettings> {
   const user = url.username === '' && url.password === '' ? '' : `${url.username}:${url.password}@`
   const address = `${scheme}://${user}${host}${url.pathname}${kept.length === 0 ? '' : `?${kept.join('&')}`}`
   if (!URL.canParse(address)) return invalidShortUrl('the URL is not valid; expected generic://HOST/PATH')
-  const method = METHODS.find((one) => one === (options.get('method') || 'POST').toUpperCase())
+  const method = METHODS.find((candidate) => candidate === (options.get('method') || 'POST').toUpperCase())
   if (method === undefined) return invalidShortUrl(`method must be one of ${METHODS.join(', ')}`)
   if (!/^(?:json)?$/i.test(options.get('template') ?? '')) return invalidShortUrl('the only supported template is json')
   const type = options.get('contenttype') || undefined
-  const all = [...(type === undefined ? [] : [['content-type', type] as const]), ...headers]
+  const allHeaders = [...(type === undefined ? [] : [['content-type', type] as const]), ...headers]
   // The error quotes neither the name nor the value, because a missing `&` could put a secret in either.
   if (
-    all.some(
+    allHeaders.some(
       ([name, value]) => !HEADER_NAME.test(name) || FORBIDDEN_URL_HEADERS.test(name) || !HEADER_VALUE.test(value),
     )
   ) {
     return invalidShortUrl('a header (@NAME=VALUE) cannot be sent: it is reserved or contains invalid characters')
   }
-  const form = bodyFormatOf(options, extra)
+  const form = parseBodyFormat(options, extra)
   return {
     ok: true,
     settings: {
       url: new InMemorySecret(address),
-      headers: Object.fromEntries(all.map(([name, value]) => [name, new InMemorySecret(value)])),
+      headers: Object.fromEntries(allHeaders.map(([name, value]) => [name, new InMemorySecret(value)])),
       ...(method === 'POST' ? {} : { method }),
       form,
       timeout: 10_000,
@@ -146,20 +146,20 @@ export function fromUrl(url: URL): ShortUrlResult<WebhookSettings> {
   }
 }
 
-function classifyQuery(search: string): Query {
+function classifyQuery(search: string): ClassifiedQuery {
   const kept: string[] = []
   const headers = new Map<string, string>()
   const extra = new Map<string, string>()
   const options = new Map<string, string>()
   /** If a name is repeated, its first value wins. */
-  const put = (where: Map<string, string>, name: string, value: string) => {
-    if (!where.has(name)) where.set(name, value)
+  const setIfAbsent = (target: Map<string, string>, name: string, value: string) => {
+    if (!target.has(name)) target.set(name, value)
   }
   for (const part of search.slice(1).split('&')) {
     const [name = '', value = ''] = [...new URLSearchParams(part)][0] ?? []
-    if (/^@./.test(name)) put(headers, toHeaderName(name.slice(1)), value)
-    else if (/^\$./.test(name)) put(extra, name.slice(1), value)
-    else if (CHANNEL_URL_PARAMETERS.includes(name.toLowerCase())) put(options, name.toLowerCase(), value)
+    if (/^@./.test(name)) setIfAbsent(headers, toHeaderName(name.slice(1)), value)
+    else if (/^\$./.test(name)) setIfAbsent(extra, name.slice(1), value)
+    else if (CHANNEL_URL_PARAMETERS.includes(name.toLowerCase())) setIfAbsent(options, name.toLowerCase(), value)
     else if (name.startsWith('__') && CHANNEL_URL_PARAMETERS.includes(name.slice(2).toLowerCase()))
       kept.push(part.replace('__', ''))
     else if (part !== '') kept.push(part)
@@ -173,7 +173,7 @@ function toHeaderName(name: string): string {
   return dashed.toLowerCase()
 }
 
-function bodyFormatOf(options: Query['options'], extra: Query['extra']): BodyFormat | undefined {
+function parseBodyFormat(options: ClassifiedQuery['options'], extra: ClassifiedQuery['extra']): BodyFormat | undefined {
   const only = (options.get('template') ?? '') !== ''
   const [titleKey, messageKey] = [options.get('titlekey') || undefined, options.get('messagekey') || undefined]
   if (!only && titleKey === undefined && messageKey === undefined && extra.size === 0) return undefined

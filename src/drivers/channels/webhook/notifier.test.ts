@@ -105,7 +105,7 @@ describe('a message', () => {
   it('a webhook message is shortened if the receiver rejects its size', async () => {
     const { send, manners } = await lab({ maxBodyBytes: 2000 })
     const message = sampleMessage({ alerts: [sampleAlert({ description: 'x'.repeat(5000) })] })
-    expect(await send(rich(message))).toMatchObject({ code: 'too-large', advice: 'plain' })
+    expect(await send(rich(message))).toMatchObject({ code: 'too-large', retryAdvice: 'plain' })
     const short = await lab({ maxBodyBytes: 3500 })
     expect(await short.send({ message, plain: true })).toEqual({ ok: true })
     expect(short.manners.deliveries.get('n42-mail')?.payload).toMatchObject({
@@ -157,7 +157,7 @@ describe('authentication', () => {
     }))
     const outcome = await send(rich())
     expect(outcome.ok).toBe(ok)
-    if (!outcome.ok) expect(outcome).toMatchObject({ code: 'credentials-refused', advice: 'never' })
+    if (!outcome.ok) expect(outcome).toMatchObject({ code: 'credentials-refused', retryAdvice: 'never' })
   })
 
   it('the configured token and headers are sent', async () => {
@@ -187,14 +187,14 @@ describe('receiver failures', () => {
   // Any 2xx response is a success, regardless of its body.
   it.each(FAULTS.filter(({ mode }) => mode !== 'garbage'))(
     'the webhook fault $mode is classified',
-    async ({ mode, code, advice, mayHaveArrived }) => {
+    async ({ mode, code, retryAdvice, mayHaveArrived }) => {
       const { server, send } = await lab({}, (url) => ({
         url: new InMemorySecret(`${url}/hook?key=s3cret-key`),
         timeout: mode === 'hang' ? 200 : 20_000,
       }))
       server.mode = mode
       const outcome = expectFailure(await send(rich()))
-      expect(outcome).toMatchObject({ code, advice, mayHaveArrived })
+      expect(outcome).toMatchObject({ code, retryAdvice, mayHaveArrived })
       expect(outcome.retryAfterMs).toBe(mode === 'ratelimit' ? 3000 : undefined)
       expect(JSON.stringify(outcome)).not.toMatch(/s3cret|127\.0/)
     },
@@ -203,7 +203,7 @@ describe('receiver failures', () => {
   it('a slow webhook response is awaited', async () => {
     const { server, send } = await lab()
     server.mode = 'slow'
-    server.slowMs = 50
+    server.responseDelayMs = 50
     expect(await send(rich())).toEqual({ ok: true })
   })
 
@@ -222,16 +222,16 @@ describe('receiver failures', () => {
   it('a redirect from the webhook is not followed', async () => {
     const target = await lab()
     const reply = () => ({ status: 307, headers: { location: `${target.server.url}/hook` }, body: '' })
-    const server = await ChannelServer.open({ name: 'redirect', reply, rateLimited: reply })
+    const server = await ChannelServer.open({ name: 'redirect', reply, rateLimitReply: reply })
     open.push(server)
     const notifier = await webhookDriver.create('hook', { url: server.url, headers: {}, timeout: 5_000 })
-    expect(await notifier.send(rich(), neverAborted)).toMatchObject({ code: 'rejected', advice: 'never' })
+    expect(await notifier.send(rich(), neverAborted)).toMatchObject({ code: 'rejected', retryAdvice: 'never' })
     expect(target.server.requests).toEqual([])
   })
 
   it('nothing is sent to the webhook while a secret is unreadable', async () => {
     const { send, server } = await lab({}, () => ({ headers: { 'x-key': new Secret({ env: 'NO_SUCH_HOOK_KEY' }) } }))
-    expect(await send(rich())).toMatchObject({ code: 'secret-missing', advice: 'later' })
+    expect(await send(rich())).toMatchObject({ code: 'secret-missing', retryAdvice: 'later' })
     expect(server.requests).toEqual([])
   })
 

@@ -3,6 +3,7 @@ import type { Revealable } from '../../../config/secret.ts'
 import { type HttpResponse, httpCall } from '../../../io/http-client/call.ts'
 import type { Message, Notifier, SendOutcome, SendRequest } from '../../../ports/notifier.ts'
 import { tryDecode } from '../addresses.ts'
+import { plainText, titleLine, truncate } from '../format.ts'
 import {
   catchMissingSecret,
   failureFromStatus,
@@ -10,8 +11,7 @@ import {
   permanentIfAlreadyPlain,
   redactedExcerpt,
 } from '../outcome.ts'
-import { payloadText } from '../payload.ts'
-import { plainText, titleLine, truncate } from '../wording.ts'
+import { serializePayload } from '../payload.ts'
 import type { BodyFormat, WebhookSettings } from './driver.ts'
 
 /** Shorter URL segments are ordinary words such as `hooks`, and are not redacted. */
@@ -36,18 +36,18 @@ export class WebhookNotifier implements Notifier {
     return catchMissingSecret(async () => {
       const { timeout, tls, method, form } = this.#settings
       const secrets: string[] = []
-      const revealed = (value: string | Revealable) => {
+      const reveal = (value: string | Revealable) => {
         if (typeof value === 'string') return value
         const secret = value.reveal()
         // A response may echo only the token from a value such as `Bearer T0KEN`.
         secrets.push(secret, ...secret.split(' ').filter((part) => part.length >= MIN_SECRET_LENGTH))
         return secret
       }
-      const url = revealed(this.#settings.url)
+      const url = reveal(this.#settings.url)
       secrets.push(...secretUrlParts(url))
-      const body = form === undefined ? payloadText(message, plain) : customBody(form, message, plain, revealed)
-      const headers = { ...this.#headers(revealed, body), 'x-watchdog-delivery': message.key }
-      const answer = await httpCall({
+      const body = form === undefined ? serializePayload(message, plain) : buildCustomBody(form, message, plain, reveal)
+      const headers = { ...this.#buildHeaders(reveal, body), 'x-watchdog-delivery': message.key }
+      const response = await httpCall({
         url,
         method,
         headers,
@@ -56,9 +56,9 @@ export class WebhookNotifier implements Notifier {
         signal,
         tls,
       })
-      if (!answer.ok) return noResponseFailure(answer)
-      if (answer.status >= 200 && answer.status < 300) return { ok: true }
-      return permanentIfAlreadyPlain(failureFromStatus(answer, errorTextOf(answer, secrets)), plain)
+      if (!response.ok) return noResponseFailure(response)
+      if (response.status >= 200 && response.status < 300) return { ok: true }
+      return permanentIfAlreadyPlain(failureFromStatus(response, extractErrorText(response, secrets)), plain)
     })
   }
 
@@ -66,17 +66,17 @@ export class WebhookNotifier implements Notifier {
     return Promise.resolve()
   }
 
-  #headers(revealed: (value: string | Revealable) => string, body: string): Record<string, string> {
+  #buildHeaders(reveal: (value: string | Revealable) => string, body: string): Record<string, string> {
     const { token, headers, signingSecret } = this.#settings
-    const own = Object.entries(headers).map(([name, value]) => [name.toLowerCase(), revealed(value)])
+    const customHeaders = Object.entries(headers).map(([name, value]) => [name.toLowerCase(), reveal(value)])
     return {
       'content-type': 'application/json',
       'user-agent': 'proxmox-watchdog',
-      ...Object.fromEntries(own),
-      ...(token === undefined ? {} : { authorization: `Bearer ${revealed(token)}` }),
+      ...Object.fromEntries(customHeaders),
+      ...(token === undefined ? {} : { authorization: `Bearer ${reveal(token)}` }),
       ...(signingSecret === undefined
         ? {}
-        : { 'x-watchdog-signature': signatureOf(body, revealed(signingSecret), Date.now()) }),
+        : { 'x-watchdog-signature': computeWebhookSignature(body, reveal(signingSecret), Date.now()) }),
     }
   }
 }
@@ -95,7 +95,7 @@ function secretUrlParts(address: string): string[] {
 }
 
 /** Returns an excerpt of the response body, or an empty string for an HTML page, which would be unreadable. */
-function errorTextOf({ text, headers }: HttpResponse, secrets: readonly string[]): string {
+function extractErrorText({ text, headers }: HttpResponse, secrets: readonly string[]): string {
   const type = String(headers['content-type'] ?? '')
   return /html/i.test(type) || text.trimStart().startsWith('<') ? '' : redactedExcerpt(text, secrets)
 }
@@ -106,20 +106,20 @@ const SHORT_FORM_TEXT_LENGTH = 2000
  * Builds the body that a short URL specifies: the standard payload with extra fields, or only the fields that shoutrrr
  * would send. The message text repeats the title, because such a receiver may display nothing else.
  */
-function customBody(
+function buildCustomBody(
   { only, titleKey, messageKey, extra }: BodyFormat,
   message: Message,
   plain: boolean,
-  revealed: (value: Revealable) => string,
+  reveal: (value: Revealable) => string,
 ): string {
   const title = titleLine(message)
   const text = `${title}\n${plainText(message)}`.toWellFormed()
   const fields = [
     ...(titleKey === undefined ? [] : [[titleKey, title]]),
     ...(messageKey === undefined ? [] : [[messageKey, plain ? truncate(text, SHORT_FORM_TEXT_LENGTH) : text]]),
-    ...Object.entries(extra).map(([name, value]) => [name, revealed(value)]),
+    ...Object.entries(extra).map(([name, value]) => [name, reveal(value)]),
   ]
-  const payload = only ? {} : (JSON.parse(payloadText(message, plain)) as object)
+  const payload = only ? {} : (JSON.parse(serializePayload(message, plain)) as object)
   return JSON.stringify(Object.fromEntries([...Object.entries(payload), ...fields]))
 }
 
@@ -128,7 +128,7 @@ function customBody(
  * receiver should compute it over the raw body, compare it in constant time and reject signatures older than a few
  * minutes to prevent replays. Each attempt is signed again.
  */
-export function signatureOf(body: string, secret: string, nowMs: number): string {
+export function computeWebhookSignature(body: string, secret: string, nowMs: number): string {
   const seconds = Math.floor(nowMs / 1000)
   const hex = createHmac('sha256', secret).update(`${seconds}.${body}`).digest('hex')
   return `t=${seconds},v1=${hex}`

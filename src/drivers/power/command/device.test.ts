@@ -75,7 +75,7 @@ describe('a program that works', () => {
     expect(errorOf(await shed.turnOff('c', never))).toEqual({
       code: 'no-such-outlet',
       sentence: "there is no outlet 'c'; configured outlets: a, b",
-      mayHaveLanded: false,
+      mayHaveTakenEffect: false,
     })
     expect(errorOf(await (await device()).read('a', never)).code).toBe('no-such-outlet')
   })
@@ -117,7 +117,7 @@ describe('a failing program', () => {
     expect(errorOf(await (await device()).turnOff('', never))).toEqual({
       code: 'refused',
       sentence: 'the off command reported success, but the status is still on',
-      mayHaveLanded: true,
+      mayHaveTakenEffect: true,
     })
   })
 
@@ -127,7 +127,7 @@ describe('a failing program', () => {
       write(`printf '%s' '${text}'`)
       expect(errorOf(await (await device()).read('', never))).toMatchObject({
         code: 'malformed-answer',
-        mayHaveLanded: false,
+        mayHaveTakenEffect: false,
       })
     },
   )
@@ -149,7 +149,7 @@ describe('a failing program', () => {
     write('[ $1 = status ] && exit 69; exit 0')
     expect(errorOf(await (await device()).turnOff('', never))).toMatchObject({
       code: 'unreachable',
-      mayHaveLanded: true,
+      mayHaveTakenEffect: true,
     })
   })
 
@@ -162,14 +162,14 @@ describe('a failing program', () => {
     expect(errorOf(await (await device()).turnOn('', never))).toEqual({
       code,
       sentence: `the on command failed with exit code ${exitCode}: no luck`,
-      mayHaveLanded: true,
+      mayHaveTakenEffect: true,
     })
   })
 
   test('a hanging program is killed together with its children', async () => {
     write(`[ $1 = off ] && { printf off > $dir/state; sleep 600; }; cat $dir/state`)
     const shed = await device({ timeout: '500ms' })
-    expect(errorOf(await shed.turnOff('', never))).toMatchObject({ code: 'timeout', mayHaveLanded: true })
+    expect(errorOf(await shed.turnOff('', never))).toMatchObject({ code: 'timeout', mayHaveTakenEffect: true })
     expect(await shed.read('', never)).toMatchObject({ ok: true, value: { state: 'off' } })
   })
 
@@ -179,7 +179,7 @@ describe('a failing program', () => {
     const ending = (await device({ verifyWithin: '10m' })).turnOff('', controller.signal)
     while (!existsSync(join(dir, 'asked'))) await new Promise((resolve) => setTimeout(resolve, 10))
     controller.abort()
-    expect(errorOf(await ending)).toMatchObject({ code: 'aborted', mayHaveLanded: true })
+    expect(errorOf(await ending)).toMatchObject({ code: 'aborted', mayHaveTakenEffect: true })
   })
 
   test('an abort kills the running program', async () => {
@@ -188,22 +188,22 @@ describe('a failing program', () => {
     const ending = (await device()).turnOff('', controller.signal)
     while (!existsSync(join(dir, 'started'))) await new Promise((resolve) => setTimeout(resolve, 10))
     controller.abort()
-    expect(errorOf(await ending)).toMatchObject({ code: 'aborted', mayHaveLanded: true })
+    expect(errorOf(await ending)).toMatchObject({ code: 'aborted', mayHaveTakenEffect: true })
     expect(errorOf(await (await device()).turnOff('', controller.signal))).toMatchObject({
       code: 'aborted',
-      mayHaveLanded: false,
+      mayHaveTakenEffect: false,
     })
   })
 
   test('a missing or non-executable program is reported', async () => {
     expect(errorOf(await (await device()).turnOff('', never))).toMatchObject({
       code: 'agent-failed',
-      mayHaveLanded: false,
+      mayHaveTakenEffect: false,
     })
     write(HONEST)
     chmodSync(script, 0o644)
     const error = errorOf(await (await device()).turnOff('', never))
-    expect(error).toMatchObject({ code: 'agent-failed', mayHaveLanded: false })
+    expect(error).toMatchObject({ code: 'agent-failed', mayHaveTakenEffect: false })
     expect(error.sentence).toContain('cannot be executed')
   })
 })
@@ -233,7 +233,7 @@ describe('secrets', () => {
   test('a missing secret prevents the program from running', async () => {
     write(HONEST)
     const error = errorOf(await (await device({ env: { PASSWORD: { env: 'NO_SUCH_VARIABLE' } } })).turnOff('', never))
-    expect(error).toMatchObject({ code: 'refused', mayHaveLanded: false })
+    expect(error).toMatchObject({ code: 'refused', mayHaveTakenEffect: false })
     expect(existsSync(join(dir, 'calls'))).toBe(false)
   })
 })

@@ -38,13 +38,13 @@ export class CommandDevice implements PowerDevice {
     if (!Array.isArray(command) && command.identify !== undefined) {
       const run = await runCommand(this.name, this.#settings, 'identify', '', signal)
       if ('error' in run) return deviceFailure(run.error)
-      const printed = parseIdentifyOutput(run.stdout)
-      if (printed === undefined) return malformedOutputFailure('the identify command did not print exactly one line')
-      if (id !== undefined && printed !== id) {
-        const sentence = `the identify command printed ${printed}, but ${id} is configured`
-        return deviceFailure({ code: 'identity-mismatch', sentence, mayHaveLanded: false })
+      const reportedId = parseIdentifyOutput(run.stdout)
+      if (reportedId === undefined) return malformedOutputFailure('the identify command did not print exactly one line')
+      if (id !== undefined && reportedId !== id) {
+        const sentence = `the identify command printed ${reportedId}, but ${id} is configured`
+        return deviceFailure({ code: 'identity-mismatch', sentence, mayHaveTakenEffect: false })
       }
-      deviceId = printed
+      deviceId = reportedId
     }
     const outlets = await this.readAll(signal)
     if (!outlets.ok) return outlets
@@ -62,8 +62,8 @@ export class CommandDevice implements PowerDevice {
   }
 
   async read(outlet: string, signal: AbortSignal): Promise<DeviceOutcome<OutletReading>> {
-    const unknown = this.#unknownOutletError(outlet)
-    if (unknown) return deviceFailure(unknown)
+    const outletError = this.#unknownOutletError(outlet)
+    if (outletError) return deviceFailure(outletError)
     const run = await runCommand(this.name, this.#settings, 'status', outlet, signal)
     if ('error' in run) return deviceFailure(run.error)
     const reading = parseStatusOutput(run.stdout, outlet)
@@ -85,21 +85,21 @@ export class CommandDevice implements PowerDevice {
   }
 
   async #switchAndVerify(
-    wanted: 'on' | 'off',
+    targetState: 'on' | 'off',
     outlet: string,
     signal: AbortSignal,
   ): Promise<DeviceOutcome<OutletReading>> {
-    const unknown = this.#unknownOutletError(outlet)
-    if (unknown) return deviceFailure(unknown)
-    const run = await runCommand(this.name, this.#settings, wanted, outlet, signal)
+    const outletError = this.#unknownOutletError(outlet)
+    if (outletError) return deviceFailure(outletError)
+    const run = await runCommand(this.name, this.#settings, targetState, outlet, signal)
     if ('error' in run) return deviceFailure(run.error)
-    const endMs = performance.now() + this.#settings.verifyWithin
+    const deadlineMs = performance.now() + this.#settings.verifyWithin
     while (true) {
       const reading = await this.read(outlet, signal)
-      if (!reading.ok) return deviceFailure({ ...reading.error, mayHaveLanded: true })
-      if (reading.value.state === wanted) return reading
-      if (performance.now() + VERIFY_PAUSE_MS > endMs)
-        return deviceFailure(stateUnchangedError(wanted, reading.value.state))
+      if (!reading.ok) return deviceFailure({ ...reading.error, mayHaveTakenEffect: true })
+      if (reading.value.state === targetState) return reading
+      if (performance.now() + VERIFY_PAUSE_MS > deadlineMs)
+        return deviceFailure(stateUnchangedError(targetState, reading.value.state))
       // If the call is cancelled during this pause, the next status check reports the cancellation.
       await sleep(VERIFY_PAUSE_MS, undefined, { signal }).catch(() => {})
     }
@@ -108,22 +108,22 @@ export class CommandDevice implements PowerDevice {
   #unknownOutletError(outlet: string): DeviceError | undefined {
     const names = this.#settings.outletNames ?? ['']
     if (names.includes(outlet)) return undefined
-    const known = this.#settings.outletNames?.join(', ') ?? 'none (set outletNames)'
+    const outletList = this.#settings.outletNames?.join(', ') ?? 'none (set outletNames)'
     return {
       code: 'no-such-outlet',
-      sentence: `there is no outlet '${outlet}'; configured outlets: ${known}`,
-      mayHaveLanded: false,
+      sentence: `there is no outlet '${outlet}'; configured outlets: ${outletList}`,
+      mayHaveTakenEffect: false,
     }
   }
 }
 
-function stateUnchangedError(wanted: 'on' | 'off', state: OutletReading['state']): DeviceError {
-  const sentence = `the ${wanted} command reported success, but the status is still ${state}`
-  return { code: 'refused', sentence, mayHaveLanded: true }
+function stateUnchangedError(targetState: 'on' | 'off', state: OutletReading['state']): DeviceError {
+  const sentence = `the ${targetState} command reported success, but the status is still ${state}`
+  return { code: 'refused', sentence, mayHaveTakenEffect: true }
 }
 
 function malformedOutputFailure(sentence: string): DeviceOutcome<never> {
-  return deviceFailure({ code: 'malformed-answer', sentence, mayHaveLanded: false })
+  return deviceFailure({ code: 'malformed-answer', sentence, mayHaveTakenEffect: false })
 }
 
 /** Matches `on`, `off` or `unknown`, optionally followed by the watts, as in `on 61.5` or `on 61.5 W`. */

@@ -10,7 +10,7 @@ const argvSchema = () =>
     .array(z.string().regex(NO_NUL_BYTES))
     .min(1, 'expected a program and its arguments, such as [/usr/local/bin/outlet, --quiet]')
     .refine(
-      (words) => PROGRAM_PATTERN.test(words[0] ?? ''),
+      (argv) => PROGRAM_PATTERN.test(argv[0] ?? ''),
       'the program must be an absolute path or a command name on the PATH',
     )
 
@@ -81,7 +81,7 @@ const KILL_MARGIN_MS = 3000
 export const commandDriver = {
   driver: 'command',
   schema,
-  addressing: ({ outletNames }) => {
+  getAddressing: ({ outletNames }) => {
     if (!Array.isArray(outletNames)) return { outlet: 'none' }
     return { outlet: 'required', names: outletNames.filter((name) => typeof name === 'string') }
   },

@@ -1,5 +1,5 @@
 import { Secret, SecretMissing } from '../../../config/secret.ts'
-import { durationText } from '../../../core/phrase.ts'
+import { formatDurationText } from '../../../core/format.ts'
 import { secretArguments } from '../../../io/process/command-secrets.ts'
 import { lastOutputLine } from '../../../io/process/last-output-line.ts'
 import { type ChildOutcome, runChild } from '../../../io/process/run-child.ts'
@@ -40,7 +40,7 @@ export async function runCommand(
       return notRunError(`the ${action} command was not run: the variable ${name} contains a NUL byte`)
     if (value instanceof Secret) secrets.push(env[name])
   }
-  const [program = '', ...args] = argvOf(settings.command, action, outlet)
+  const [program = '', ...args] = buildArgv(settings.command, action, outlet)
   const outcome = await runChild({
     command: program,
     args,
@@ -56,7 +56,7 @@ export async function runCommand(
   ])
 }
 
-function argvOf(command: CommandSettings['command'], action: CommandAction, outlet: string): readonly string[] {
+function buildArgv(command: CommandSettings['command'], action: CommandAction, outlet: string): readonly string[] {
   if (Array.isArray(command)) return [...command, action, outlet]
   const [program = '', ...args] = configuredArgv(command, action)
   return [program, ...args.map((argument) => argument.replaceAll('{outlet}', () => outlet))]
@@ -68,15 +68,15 @@ const configuredArgv = (command: CommandSettings['command'], action: CommandActi
 function classifyRun(outcome: ChildOutcome, action: CommandAction, secrets: readonly string[]): CommandRun {
   const { end } = outcome
   const started = end.kind !== 'not-started'
-  const mayHaveLanded = started && (action === 'off' || action === 'on')
+  const mayHaveTakenEffect = started && (action === 'off' || action === 'on')
   const error = (code: DeviceErrorCode, sentence: string): CommandRun => {
-    const words = lastOutputLine(outcome, secrets)
-    return { error: { code, sentence: words === '' ? sentence : `${sentence}: ${words}`, mayHaveLanded } }
+    const lastLine = lastOutputLine(outcome, secrets)
+    return { error: { code, sentence: lastLine === '' ? sentence : `${sentence}: ${lastLine}`, mayHaveTakenEffect } }
   }
   if (outcome.aborted) return error('aborted', `the ${action} command was stopped before it finished`)
   if (!started) return error('agent-failed', end.sentence)
   if (outcome.timedOut) {
-    return error('timeout', `the ${action} command timed out after ${durationText(outcome.durationMs)}`)
+    return error('timeout', `the ${action} command timed out after ${formatDurationText(outcome.durationMs)}`)
   }
   if (end.kind !== 'exited') {
     return error(
@@ -97,5 +97,5 @@ function classifyRun(outcome: ChildOutcome, action: CommandAction, secrets: read
 }
 
 function notRunError(sentence: string): CommandRun {
-  return { error: { code: 'refused', sentence, mayHaveLanded: false } }
+  return { error: { code: 'refused', sentence, mayHaveTakenEffect: false } }
 }

@@ -181,7 +181,7 @@ describe('an agent with misleading results', () => {
     expect(errorOf(await (await device()).turnOff('', never))).toEqual({
       code: 'refused',
       sentence: 'fence_fake (off) reported success, but the power is still ON',
-      mayHaveLanded: true,
+      mayHaveTakenEffect: true,
     })
   })
 
@@ -189,7 +189,7 @@ describe('an agent with misleading results', () => {
     fakeAgent(`case $action in status) exit 4;; *) echo Success;; esac`)
     expect(errorOf(await (await device()).turnOn('', never))).toMatchObject({
       code: 'unreachable',
-      mayHaveLanded: true,
+      mayHaveTakenEffect: true,
     })
   })
 
@@ -197,7 +197,7 @@ describe('an agent with misleading results', () => {
     fakeAgent(`echo 'Status: OFF'`)
     expect(errorOf(await (await device()).read('', never))).toMatchObject({
       code: 'malformed-answer',
-      mayHaveLanded: false,
+      mayHaveTakenEffect: false,
     })
   })
 
@@ -206,7 +206,10 @@ describe('an agent with misleading results', () => {
     ['a shell', `echo "Invalid option -- x" >&2; exit 2`],
   ])('exit code 2 for a usage error, as from %s, does not count as OFF', async (_, body) => {
     fakeAgent(body)
-    expect(errorOf(await (await device()).read('', never))).toMatchObject({ code: 'refused', mayHaveLanded: false })
+    expect(errorOf(await (await device()).read('', never))).toMatchObject({
+      code: 'refused',
+      mayHaveTakenEffect: false,
+    })
   })
 
   test('exit code 2 without output counts as OFF', async () => {
@@ -219,7 +222,7 @@ describe('an agent with misleading results', () => {
     expect(errorOf(await (await device()).turnOff('3', never))).toMatchObject({
       code: 'refused',
       sentence: expect.stringContaining('set plugOption'),
-      mayHaveLanded: true,
+      mayHaveTakenEffect: true,
     })
   })
 })
@@ -236,10 +239,10 @@ describe('an agent that fails', () => {
     [1, 'Failed: Unable to obtain correct plug status or plug is not available', 'agent-failed', true],
     [1, "Failed: You have to enter fence address\nERROR: Please use '-h' for usage", 'refused', false],
     [99, 'something else', 'agent-failed', true],
-  ])('exit code %i with the output "%s" is classified as %s', async (exitCode, message, code, mayHaveLanded) => {
+  ])('exit code %i with the output "%s" is classified as %s', async (exitCode, message, code, mayHaveTakenEffect) => {
     fakeAgent(`printf '%s\\n' "2026-01-02 03:04:05,678 ERROR: ${message}" >&2; exit ${exitCode}`)
-    expect(errorOf(await (await device()).turnOff('', never))).toMatchObject({ code, mayHaveLanded })
-    expect(errorOf(await (await device()).read('', never))).toMatchObject({ code, mayHaveLanded: false })
+    expect(errorOf(await (await device()).turnOff('', never))).toMatchObject({ code, mayHaveTakenEffect })
+    expect(errorOf(await (await device()).read('', never))).toMatchObject({ code, mayHaveTakenEffect: false })
   })
 
   test('an agent error quotes the relevant line', async () => {
@@ -280,7 +283,7 @@ describe('an agent that fails', () => {
   test('a hanging agent is killed, and its command may have taken effect', async () => {
     fakeAgent(`case $action in off) printf off > $dir/state; sleep 600;; *) status;; esac`)
     const bmc = await device({}, { timeout: '1s' })
-    expect(errorOf(await bmc.turnOff('', never))).toMatchObject({ code: 'timeout', mayHaveLanded: true })
+    expect(errorOf(await bmc.turnOff('', never))).toMatchObject({ code: 'timeout', mayHaveTakenEffect: true })
     expect(await bmc.read('', never)).toMatchObject({ ok: true, value: { state: 'off' } })
   })
 
@@ -290,8 +293,10 @@ describe('an agent that fails', () => {
     const ending = (await device()).turnOff('', controller.signal)
     while (!existsSync(join(dir, 'started'))) await new Promise((resolve) => setTimeout(resolve, 10))
     controller.abort()
-    expect(errorOf(await ending)).toMatchObject({ code: 'aborted', mayHaveLanded: true })
-    expect(errorOf(await (await device()).turnOff('', AbortSignal.abort()))).toMatchObject({ mayHaveLanded: false })
+    expect(errorOf(await ending)).toMatchObject({ code: 'aborted', mayHaveTakenEffect: true })
+    expect(errorOf(await (await device()).turnOff('', AbortSignal.abort()))).toMatchObject({
+      mayHaveTakenEffect: false,
+    })
   })
 
   test('the error for a missing agent names its package', async () => {
@@ -300,7 +305,7 @@ describe('an agent that fails', () => {
       code: 'agent-failed',
       sentence:
         'fence_apc_snmp_x is not installed: install the Debian package fence-agents (fence-agents-apc-snmp-x in newer releases)',
-      mayHaveLanded: false,
+      mayHaveTakenEffect: false,
     })
   })
 
@@ -309,7 +314,7 @@ describe('an agent that fails', () => {
     chmodSync(agent, 0o644)
     expect(errorOf(await (await device()).turnOff('', never))).toMatchObject({
       code: 'agent-failed',
-      mayHaveLanded: false,
+      mayHaveTakenEffect: false,
     })
   })
 
@@ -317,7 +322,7 @@ describe('an agent that fails', () => {
     fakeAgent(HONEST)
     rmSync(join(dir, 'password'))
     const error = errorOf(await (await device()).turnOff('', never))
-    expect(error).toMatchObject({ code: 'refused', mayHaveLanded: false })
+    expect(error).toMatchObject({ code: 'refused', mayHaveTakenEffect: false })
     expect(error.sentence).toContain(`${dir}/password cannot be read (ENOENT)`)
   })
 

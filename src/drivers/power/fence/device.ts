@@ -11,8 +11,8 @@ import {
   type PowerDevice,
 } from '../../../ports/power-device.ts'
 import type { FenceSettings } from './driver.ts'
-import { type AgentAction, agentInput } from './input.ts'
-import { type AgentRun, agentError, parseOutletList, parseOutletState, unknownOptions } from './output.ts'
+import { type AgentAction, buildAgentInput } from './input.ts'
+import { type AgentRun, parseOutletList, parseOutletState, parseUnknownOptions, toAgentError } from './output.ts'
 
 const MAX_OUTPUT_BYTES = 256 * 1024
 const KILL_GRACE_MS = 1000
@@ -68,19 +68,19 @@ export class FenceDevice implements PowerDevice {
       if (found.error.code !== 'refused') return found
       const monitor = await this.#run('monitor', '', signal)
       if ('error' in monitor) return deviceFailure(monitor.error)
-      if (!succeeded(monitor)) return deviceFailure(agentError(monitor))
+      if (!succeeded(monitor)) return deviceFailure(toAgentError(monitor))
     }
     const deviceId = [model, ...address].join(' ')
     return { ok: true, value: { deviceId, model, transport: 'fence agent', outlets: found.ok ? found.value : [] } }
   }
 
   readAll(signal: AbortSignal): Promise<DeviceOutcome<readonly OutletReading[]>> {
-    const identified = this.#recentReadings
+    const recentReadings = this.#recentReadings
     const { timeout } = this.#settings
     this.#recentReadings = undefined
-    const isSameCheck = identified !== undefined && performance.now() - identified.atMs < READING_REUSE_MS
+    const isSameCheck = recentReadings !== undefined && performance.now() - recentReadings.atMs < READING_REUSE_MS
     return isSameCheck && this.#outletsWithoutState.length > 0
-      ? this.#readEachOutlet(identified.outlets, timeout, signal)
+      ? this.#readEachOutlet(recentReadings.outlets, timeout, signal)
       : this.#readOutlets(timeout, signal)
   }
 
@@ -88,13 +88,13 @@ export class FenceDevice implements PowerDevice {
    * Reads all outlets with `list-status` or `list`. A single-outlet device such as a BMC is read with `status`, and its
    * outlet name is empty.
    */
-  async #readOutlets(statesWithinMs: number, signal: AbortSignal): Promise<DeviceOutcome<readonly OutletReading[]>> {
+  async #readOutlets(timeLimitMs: number, signal: AbortSignal): Promise<DeviceOutcome<readonly OutletReading[]>> {
     this.#outletsWithoutState = []
     for (const action of ['list-status', 'list'] as const) {
       const run = await this.#run(action, '', signal)
       if ('error' in run) return deviceFailure(run.error)
       if (!succeeded(run)) {
-        const error = agentError(run)
+        const error = toAgentError(run)
         // Older agents do not support `list-status`, and some do not support `list` either.
         if (error.code === 'refused') continue
         return deviceFailure(error)
@@ -103,29 +103,29 @@ export class FenceDevice implements PowerDevice {
       if (outlets.length === 0) break
       if (outlets.some(({ state }) => state !== 'unknown')) return { ok: true, value: outlets }
       this.#outletsWithoutState = outlets
-      return this.#readEachOutlet([], statesWithinMs, signal)
+      return this.#readEachOutlet([], timeLimitMs, signal)
     }
-    const single = await this.read('', signal)
-    return single.ok ? { ok: true, value: [single.value] } : single
+    const reading = await this.read('', signal)
+    return reading.ok ? { ok: true, value: [reading.value] } : reading
   }
 
   /**
    * Queries the outlets after `known` with `status`, because the agents for SNMP PDUs and NETIO list every outlet as
    * UNKNOWN. It queries one at a time, since some devices allow only one session. Outlets that are not reached within
-   * `withinMs` are omitted, and the caller reads the one that it needs.
+   * `timeLimitMs` are omitted, and the caller reads the one that it needs.
    */
   async #readEachOutlet(
-    known: readonly OutletReading[],
-    withinMs: number,
+    existingReadings: readonly OutletReading[],
+    timeLimitMs: number,
     signal: AbortSignal,
   ): Promise<DeviceOutcome<readonly OutletReading[]>> {
-    const endMs = performance.now() + withinMs
-    const readings = [...known]
-    for (const listed of this.#outletsWithoutState.slice(known.length)) {
-      if (performance.now() >= endMs) break
-      const read = await this.read(listed.outlet, signal)
+    const deadlineMs = performance.now() + timeLimitMs
+    const readings = [...existingReadings]
+    for (const listedOutlet of this.#outletsWithoutState.slice(existingReadings.length)) {
+      if (performance.now() >= deadlineMs) break
+      const read = await this.read(listedOutlet.outlet, signal)
       if (!read.ok && DEVICE_WIDE_ERRORS.includes(read.error.code)) return read
-      readings.push(read.ok ? read.value : listed)
+      readings.push(read.ok ? read.value : listedOutlet)
     }
     return { ok: true, value: readings }
   }
@@ -136,13 +136,13 @@ export class FenceDevice implements PowerDevice {
     const state = parseOutletState(run.outcome)
     if (state === 'off' && isUnlistedOutletNumber(outlet, this.#outletsWithoutState)) {
       const sentence = `${basename(run.agent)} does not list outlet ${outlet}: check the outlet number`
-      return deviceFailure({ code: 'no-such-outlet', sentence, mayHaveLanded: false })
+      return deviceFailure({ code: 'no-such-outlet', sentence, mayHaveTakenEffect: false })
     }
-    const listed = this.#outletsWithoutState.find((each) => each.outlet === outlet)
-    if (state !== undefined) return { ok: true, value: { ...listed, outlet, state } }
-    if (!succeeded(run)) return deviceFailure(agentError(run))
+    const listedOutlet = this.#outletsWithoutState.find((entry) => entry.outlet === outlet)
+    if (state !== undefined) return { ok: true, value: { ...listedOutlet, outlet, state } }
+    if (!succeeded(run)) return deviceFailure(toAgentError(run))
     const sentence = `${basename(run.agent)} (status) returned conflicting results: exit code 0 means ON, but the output says OFF`
-    return deviceFailure({ code: 'malformed-answer', sentence, mayHaveLanded: false })
+    return deviceFailure({ code: 'malformed-answer', sentence, mayHaveTakenEffect: false })
   }
 
   turnOff(outlet: string, signal: AbortSignal): Promise<DeviceOutcome<OutletReading>> {
@@ -158,37 +158,41 @@ export class FenceDevice implements PowerDevice {
   }
 
   /** Runs the agent's `on` or `off` action without verification. The caller must read the state back. */
-  async send(wanted: 'on' | 'off', outlet: string, signal: AbortSignal): Promise<DeviceOutcome<void>> {
-    const run = await this.#run(wanted, outlet, signal)
+  async send(targetState: 'on' | 'off', outlet: string, signal: AbortSignal): Promise<DeviceOutcome<void>> {
+    const run = await this.#run(targetState, outlet, signal)
     if ('error' in run) return deviceFailure(run.error)
-    return succeeded(run) ? { ok: true, value: undefined } : deviceFailure(agentError(run))
+    return succeeded(run) ? { ok: true, value: undefined } : deviceFailure(toAgentError(run))
   }
 
   async #switchAndVerify(
-    wanted: 'on' | 'off',
+    targetState: 'on' | 'off',
     outlet: string,
     signal: AbortSignal,
   ): Promise<DeviceOutcome<OutletReading>> {
-    const sent = await this.send(wanted, outlet, signal)
+    const sent = await this.send(targetState, outlet, signal)
     if (!sent.ok) return sent
     const reading = await this.read(outlet, signal)
-    if (!reading.ok) return deviceFailure({ ...reading.error, mayHaveLanded: true })
-    if (reading.value.state === wanted) return reading
-    const said = `${basename(this.#settings.agent)} (${wanted}) reported success`
+    if (!reading.ok) return deviceFailure({ ...reading.error, mayHaveTakenEffect: true })
+    if (reading.value.state === targetState) return reading
+    const prefix = `${basename(this.#settings.agent)} (${targetState}) reported success`
     return deviceFailure({
       code: 'refused',
-      sentence: `${said}, but the power is still ${reading.value.state.toUpperCase()}`,
-      mayHaveLanded: true,
+      sentence: `${prefix}, but the power is still ${reading.value.state.toUpperCase()}`,
+      mayHaveTakenEffect: true,
     })
   }
 
   async #run(action: AgentAction, outlet: string, signal: AbortSignal): Promise<AgentRun | { error: DeviceError }> {
     const { agent, plugOption, timeout } = this.#settings
     this.#recentReadings = undefined
-    const input = agentInput(this.#settings, action, outlet)
+    const input = buildAgentInput(this.#settings, action, outlet)
     if ('problem' in input) {
       return {
-        error: { code: 'refused', sentence: `${basename(agent)} was not run: ${input.problem}`, mayHaveLanded: false },
+        error: {
+          code: 'refused',
+          sentence: `${basename(agent)} was not run: ${input.problem}`,
+          mayHaveTakenEffect: false,
+        },
       }
     }
     const outcome = await runChild({
@@ -203,9 +207,9 @@ export class FenceDevice implements PowerDevice {
       env: { PATH: [process.env.PATH ?? '/usr/bin:/bin', '/usr/sbin', '/sbin'].join(':') },
     })
     const switches = action === 'on' || action === 'off'
-    if (outlet !== '' && unknownOptions(outcome.stderr).includes(plugOption)) {
+    if (outlet !== '' && parseUnknownOptions(outcome.stderr).includes(plugOption)) {
       const sentence = `${basename(agent)} does not recognize the option ${plugOption}, so no outlet can be selected: set plugOption`
-      return { error: { code: 'refused', sentence, mayHaveLanded: switches } }
+      return { error: { code: 'refused', sentence, mayHaveTakenEffect: switches } }
     }
     return { agent, action, outcome, secrets: input.secrets, switches }
   }
@@ -216,10 +220,10 @@ export class FenceDevice implements PowerDevice {
  * `fence_apc_snmp` reports an outlet that does not exist as OFF: it treats every value other than "on" that way,
  * including the "no such instance" response of SNMP v2c and v3.
  */
-function isUnlistedOutletNumber(outlet: string, listed: readonly OutletReading[]): boolean {
+function isUnlistedOutletNumber(outlet: string, listedOutlets: readonly OutletReading[]): boolean {
   const isNumber = (text: string) => /^\d+$/.test(text)
-  const isAnotherNumber = (each: OutletReading) => isNumber(each.outlet) && Number(each.outlet) !== Number(outlet)
-  return isNumber(outlet) && listed.length > 0 && listed.every(isAnotherNumber)
+  const isAnotherNumber = (entry: OutletReading) => isNumber(entry.outlet) && Number(entry.outlet) !== Number(outlet)
+  return isNumber(outlet) && listedOutlets.length > 0 && listedOutlets.every(isAnotherNumber)
 }
 
 function succeeded(run: AgentRun): boolean {

@@ -1,7 +1,7 @@
 import { z } from 'zod'
 import { duration, secret } from '../../../config/values.ts'
 import type { PowerDriver } from '../../../ports/power-device.ts'
-import { findUnencryptedSecret } from './secret-in-clear.ts'
+import { findUnencryptedSecret } from './unencrypted-secret.ts'
 
 const ONE_LINE = /^[^\r\n\0]*$/
 const OPTION_NAME = /^[a-z][a-z0-9_-]*$/i
@@ -57,7 +57,7 @@ export const fenceDriver = {
   driver: 'fence',
   schema,
   // The outlet is optional because only the agent knows whether the device is a BMC or a strip with several plugs.
-  addressing: () => ({ outlet: 'optional' }),
+  getAddressing: () => ({ outlet: 'optional' }),
   // The address option is called `ip`, or `ipaddr` in older agents.
   endpoint: ({ agent, options }) => `${agent} ${options.ip ?? options.ipaddr ?? ''}`.trim(),
   secretInClear: findUnencryptedSecret,

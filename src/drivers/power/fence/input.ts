@@ -5,7 +5,7 @@ import type { FenceSettings } from './driver.ts'
 export type AgentAction = 'on' | 'off' | 'status' | 'monitor' | 'list' | 'list-status'
 
 /** Matches the options that are treated as secrets even if the configuration gives them as plain values. */
-export const SECRET_OPTION = /pass|secret|token|community|api.?key/i
+export const SECRET_OPTION_PATTERN = /pass|secret|token|community|api.?key/i
 
 /** The text for an agent's standard input, and the secret values in it that must be redacted from any output. */
 export type AgentInput = { readonly text: string; readonly secrets: readonly string[] }
@@ -14,7 +14,7 @@ export type AgentInput = { readonly text: string; readonly secrets: readonly str
  * Builds the `key=value` lines that fence agents read (ClusterLabs FenceAgentAPI.md). Secrets are read on each call.
  * Returns `problem` if a secret is missing or a value does not fit on one line.
  */
-export function agentInput(
+export function buildAgentInput(
   settings: FenceSettings,
   action: AgentAction,
   outlet: string,
@@ -25,8 +25,8 @@ export function agentInput(
     if (outlet !== '' && key === settings.plugOption) continue
     const value = resolveOptionValue(option)
     if (typeof value !== 'string') return { problem: `the option ${key}: ${value.problem}` }
-    if ((option instanceof Secret || SECRET_OPTION.test(key)) && value !== '') secrets.push(value)
-    else secrets.push(...secretArguments([value].filter((word) => /[@?]/.test(word))))
+    if ((option instanceof Secret || SECRET_OPTION_PATTERN.test(key)) && value !== '') secrets.push(value)
+    else secrets.push(...secretArguments([value].filter((text) => /[@?]/.test(text))))
     if (/[\r\n\0]/.test(value)) return { problem: `the option ${key} must be one line of text` }
     lines.push(`${key}=${quoteIfNeeded(value)}`)
   }

@@ -1,5 +1,5 @@
 import { basename } from 'node:path'
-import { durationText } from '../../../core/phrase.ts'
+import { formatDurationText } from '../../../core/format.ts'
 import { lastOutputLine } from '../../../io/process/last-output-line.ts'
 import type { ChildOutcome } from '../../../io/process/run-child.ts'
 import type { DeviceError, DeviceErrorCode, OutletReading } from '../../../ports/power-device.ts'
@@ -12,13 +12,13 @@ const MAX_OUTLETS = 1024
  */
 export function parseOutletState(outcome: ChildOutcome): OutletReading['state'] | undefined {
   if (outcome.end.kind !== 'exited' || outcome.timedOut || outcome.aborted) return undefined
-  const said = /\bstatus:\s*(on|off|unknown)\b/i.exec(outcome.stdout)?.[1]?.toLowerCase()
-  if (said === 'unknown') return [0, 2].includes(outcome.end.exitCode) ? 'unknown' : undefined
-  if (outcome.end.exitCode === 0) return said === 'off' ? undefined : 'on'
-  if (outcome.end.exitCode !== 2 || said === 'on') return undefined
-  if (said === 'off') return 'off'
-  const words = `${outcome.stdout}\n${outcome.stderr}`
-  return /usage|error|invalid|unknown|unrecognized|traceback|not found|fail/i.test(words) ? undefined : 'off'
+  const printedState = /\bstatus:\s*(on|off|unknown)\b/i.exec(outcome.stdout)?.[1]?.toLowerCase()
+  if (printedState === 'unknown') return [0, 2].includes(outcome.end.exitCode) ? 'unknown' : undefined
+  if (outcome.end.exitCode === 0) return printedState === 'off' ? undefined : 'on'
+  if (outcome.end.exitCode !== 2 || printedState === 'on') return undefined
+  if (printedState === 'off') return 'off'
+  const output = `${outcome.stdout}\n${outcome.stderr}`
+  return /usage|error|invalid|unknown|unrecognized|traceback|not found|fail/i.test(output) ? undefined : 'off'
 }
 
 /**
@@ -102,41 +102,41 @@ const ERROR_BY_MESSAGE: readonly { readonly says: RegExp; readonly code: DeviceE
 ]
 
 /** Matches option errors, which an agent reports before it contacts the device. */
-const OPTION_ERROR =
+const OPTION_ERROR_PATTERN =
   /^usage:|Unrecognised action|You have to (?:enter|set|use)|value you have entered|not found or not accessible/im
 
 /** Converts a failed agent run to a device error. */
-export function agentError(run: AgentRun): DeviceError {
+export function toAgentError(run: AgentRun): DeviceError {
   const { end } = run.outcome
-  const what = `${basename(run.agent)} (${run.action})`
+  const label = `${basename(run.agent)} (${run.action})`
   if (end.kind === 'not-started') {
     const code = end.code === 'ABORTED' ? 'aborted' : 'agent-failed'
-    return { code, sentence: agentNotStartedMessage(run.agent, end), mayHaveLanded: false }
+    return { code, sentence: agentNotStartedMessage(run.agent, end), mayHaveTakenEffect: false }
   }
-  const words = agentErrorLine(run.outcome, run.secrets)
-  const error = (code: DeviceErrorCode, sentence: string, mayHaveLanded = run.switches): DeviceError => {
-    return { code, sentence: words === '' ? sentence : `${sentence}: ${words}`, mayHaveLanded }
+  const errorLine = agentErrorLine(run.outcome, run.secrets)
+  const error = (code: DeviceErrorCode, sentence: string, mayHaveTakenEffect = run.switches): DeviceError => {
+    return { code, sentence: errorLine === '' ? sentence : `${sentence}: ${errorLine}`, mayHaveTakenEffect }
   }
-  if (run.outcome.aborted) return error('aborted', `${what} was stopped before it finished`)
+  if (run.outcome.aborted) return error('aborted', `${label} was stopped before it finished`)
   if (run.outcome.timedOut) {
-    return error('timeout', `${what} timed out after ${durationText(run.outcome.durationMs)}`)
+    return error('timeout', `${label} timed out after ${formatDurationText(run.outcome.durationMs)}`)
   }
   if (end.kind !== 'exited') {
-    return error('agent-failed', `${what} was killed${end.kind === 'signalled' ? ` by ${end.signal}` : ''}`)
+    return error('agent-failed', `${label} was killed${end.kind === 'signalled' ? ` by ${end.signal}` : ''}`)
   }
   const output = `${run.outcome.stdout}\n${run.outcome.stderr}`
-  const known = ERROR_BY_MESSAGE.find(({ says }) => says.test(output))
-  const code = ERROR_BY_EXIT_CODE[end.exitCode] ?? known?.code ?? 'agent-failed'
-  const hint = known?.hint === undefined ? '' : ` (${known.hint})`
-  const mayHaveLanded = run.switches && !OPTION_ERROR.test(output)
-  return error(code, `${what} failed with exit code ${end.exitCode}${hint}`, mayHaveLanded)
+  const knownError = ERROR_BY_MESSAGE.find(({ says }) => says.test(output))
+  const code = ERROR_BY_EXIT_CODE[end.exitCode] ?? knownError?.code ?? 'agent-failed'
+  const hint = knownError?.hint === undefined ? '' : ` (${knownError.hint})`
+  const mayHaveLanded = run.switches && !OPTION_ERROR_PATTERN.test(output)
+  return error(code, `${label} failed with exit code ${end.exitCode}${hint}`, mayHaveLanded)
 }
 
 function agentNotStartedMessage(agent: string, end: { readonly code: string; readonly sentence: string }): string {
   if (end.code !== 'ENOENT') return end.sentence
   if (agent.startsWith('/')) return `${agent} or its script interpreter does not exist`
-  const own = agent.replaceAll('_', '-').replace(/^fence-/, 'fence-agents-')
-  return `${agent} is not installed: install the Debian package fence-agents (${own} in newer releases)`
+  const packageName = agent.replaceAll('_', '-').replace(/^fence-/, 'fence-agents-')
+  return `${agent} is not installed: install the Debian package fence-agents (${packageName} in newer releases)`
 }
 
 /**
@@ -163,6 +163,6 @@ function withoutOptionValue(line: string): string {
 }
 
 /** Returns the options that the agent reported as unknown. */
-export function unknownOptions(stderr: string): string[] {
+export function parseUnknownOptions(stderr: string): string[] {
   return [...stderr.matchAll(/Ignoring unknown option '([^=']*)/g)].map(([, name]) => name as string)
 }

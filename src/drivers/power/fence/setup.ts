@@ -4,10 +4,10 @@ import type { DeviceSetup } from '../../../ports/power-device.ts'
 import { failed } from '../verified-device.ts'
 import { FenceDevice } from './device.ts'
 import type { FenceSettings } from './driver.ts'
-import { SECRET_OPTION } from './input.ts'
+import { SECRET_OPTION_PATTERN } from './input.ts'
 
-const SNMP_AGENT = /_snmp$|^fence_(?:emerson|ipdu|lindypdu)$/
-const SNMP_V3 = { snmp_version: '3', snmp_sec_level: 'authNoPriv', snmp_auth_prot: 'SHA' }
+const SNMP_AGENT_PATTERN = /_snmp$|^fence_(?:emerson|ipdu|lindypdu)$/
+const SNMP_V3_OPTIONS = { snmp_version: '3', snmp_sec_level: 'authNoPriv', snmp_auth_prot: 'SHA' }
 
 export const setup: DeviceSetup<FenceSettings> = {
   name: 'pdu',
@@ -17,7 +17,8 @@ export const setup: DeviceSetup<FenceSettings> = {
     needed: 'on-demand',
     hint: 'Set PDU_PASSWORD to an SNMP community with write access, or to the password of the user given with --username.',
   },
-  numbering: 'Outlets are numbered as the fence agent lists them. On APC and Eaton PDUs, the numbers start at 1.',
+  outletNumberingHint:
+    'Outlets are numbered as the fence agent lists them. On APC and Eaton PDUs, the numbers start at 1.',
   async section({ address, port, username, secret, overrides }) {
     const { agent } = overrides
     if (typeof agent !== 'string') {
@@ -27,23 +28,25 @@ export const setup: DeviceSetup<FenceSettings> = {
           'Agents that take no address or login must be configured by hand: see docs/power-devices.md#rack-pdus.',
       )
     }
-    const given = isRecord(overrides.options) ? overrides.options : {}
-    const inClear = Object.keys(given).find((key) => SECRET_OPTION.test(key) && !isRecord(given[key]))
-    if (inClear !== undefined) {
+    const optionOverrides = isRecord(overrides.options) ? overrides.options : {}
+    const plaintextOption = Object.keys(optionOverrides).find(
+      (key) => SECRET_OPTION_PATTERN.test(key) && !isRecord(optionOverrides[key]),
+    )
+    if (plaintextOption !== undefined) {
       return failed(
         'not-supported',
-        `Specify the option ${inClear} as { env: NAME } or { file: PATH }, not in plain text.`,
+        `Specify the option ${plaintextOption} as { env: NAME } or { file: PATH }, not in plain text.`,
       )
     }
-    const isSnmp = SNMP_AGENT.test(basename(agent))
+    const isSnmp = SNMP_AGENT_PATTERN.test(basename(agent))
     const secretOption = isSnmp && username === undefined ? 'community' : 'password'
-    if ((secret ?? given[secretOption]) === undefined) {
+    if ((secret ?? optionOverrides[secretOption]) === undefined) {
       return failed('credentials-refused', `${basename(agent)} requires a ${secretOption}.`)
     }
     const options = {
       ip: address,
       ...(port !== undefined && { ipport: port }),
-      ...(username !== undefined && { ...(isSnmp && SNMP_V3), username }),
+      ...(username !== undefined && { ...(isSnmp && SNMP_V3_OPTIONS), username }),
       [secretOption]: secret,
     }
     return { ok: true, value: [{ key: 'options', value: options }] }

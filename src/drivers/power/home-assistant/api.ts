@@ -23,16 +23,16 @@ export const entityStateSchema = z.object({
 export type EntityState = z.output<typeof entityStateSchema>
 
 /** Sends a GET request, or a POST request if `body` is given. */
-export function request(
+export function callHomeAssistantApi(
   { url, token, tls, timeout: timeoutMs }: ApiSettings,
   path: string,
   call: DeviceCall,
-  { body, maxAnswerBytes }: { readonly body?: object; readonly maxAnswerBytes?: number } = {},
+  { body, maxResponseBytes }: { readonly body?: object; readonly maxResponseBytes?: number } = {},
 ): Promise<DeviceOutcome<HttpResponse>> {
   const headers = { authorization: `Bearer ${token.reveal()}`, 'content-type': 'application/json' }
   const address = `${url.replace(/\/$/, '')}/api/${path}`
   return httpRequest(
-    { url: address, headers, tls, timeoutMs, maxAnswerBytes, body: body && JSON.stringify(body) },
+    { url: address, headers, tls, timeoutMs, maxResponseBytes, body: body && JSON.stringify(body) },
     call,
   )
 }
@@ -40,13 +40,13 @@ export function request(
 const WATTS_BY_UNIT = new Map<unknown, number>(Object.entries({ W: 1, kW: 1000, mW: 0.001 }))
 
 /** Returns the sensor's value in watts, or undefined if it is unavailable or does not measure power. */
-export function wattsOf(sensor: EntityState | undefined): number | undefined {
+export function parseSensorWatts(sensor: EntityState | undefined): number | undefined {
   const factor = WATTS_BY_UNIT.get(sensor?.attributes.unit_of_measurement)
   if (sensor === undefined || factor === undefined || !/^\d{1,9}(?:\.\d+)?$/.test(sensor.state)) return undefined
   return Number(sensor.state) * factor
 }
 
 /** Returns the state of a switch. An `assumed_state` counts as unknown, because it only reflects the last command. */
-export function switchStateOf({ state, attributes }: EntityState): 'on' | 'off' | 'unknown' {
+export function toSwitchState({ state, attributes }: EntityState): 'on' | 'off' | 'unknown' {
   return attributes.assumed_state !== true && (state === 'on' || state === 'off') ? state : 'unknown'
 }

@@ -10,7 +10,14 @@ import {
   sanitizeDeviceText,
   VerifiedDevice,
 } from '../verified-device.ts'
-import { type EntityState, entityStateSchema, request, switchStateOf, TOKEN_REJECTED_MESSAGE, wattsOf } from './api.ts'
+import {
+  callHomeAssistantApi,
+  type EntityState,
+  entityStateSchema,
+  parseSensorWatts,
+  TOKEN_REJECTED_MESSAGE,
+  toSwitchState,
+} from './api.ts'
 import type { HomeAssistantSettings } from './driver.ts'
 
 /**
@@ -31,9 +38,9 @@ const registryIdSchema = z
   .regex(/^\w{1,64}$/)
   .nullable()
 
-export function createHomeAssistant(name: string, settings: HomeAssistantSettings): PowerDevice {
-  const facts = { name, driver: 'home-assistant', address: settings.url, timing: settings, readsSlowly: true }
-  return new VerifiedDevice(facts, new HomeAssistantProtocol(settings))
+export function createHomeAssistantDevice(name: string, settings: HomeAssistantSettings): PowerDevice {
+  const deviceInfo = { name, driver: 'home-assistant', address: settings.url, timing: settings, hasSlowReads: true }
+  return new VerifiedDevice(deviceInfo, new HomeAssistantProtocol(settings))
 }
 
 /**
@@ -58,29 +65,30 @@ class HomeAssistantProtocol implements DeviceProtocol {
     this.#settings = settings
   }
 
-  async look(call: DeviceCall): Promise<DeviceOutcome<DeviceIdentity>> {
+  async inspect(call: DeviceCall): Promise<DeviceOutcome<DeviceIdentity>> {
     const { entity, powerSensor } = this.#settings
     const updated = await this.#callService('homeassistant/update_entity', call)
-    const shown = updated.ok ? await this.#fetchState(entity, call) : updated
-    if (!shown.ok) return shown
-    if (shown.value.attributes.assumed_state === true) {
+    const entityState = updated.ok ? await this.#fetchState(entity, call) : updated
+    if (!entityState.ok) return entityState
+    if (entityState.value.attributes.assumed_state === true) {
       return failed(
         'refused',
         `Home Assistant only assumes the state of ${entity}, so the actual state cannot be verified`,
       )
     }
-    if (shown.value.state === 'unavailable') return failed('unreachable', `${entity} is unavailable in Home Assistant`)
+    if (entityState.value.state === 'unavailable')
+      return failed('unreachable', `${entity} is unavailable in Home Assistant`)
     const deviceId = await this.#fetchDeviceId(call)
     if (!deviceId.ok) return deviceId
     // Sensor errors are ignored, because a missing sensor must not prevent turning the power on.
-    const measured = powerSensor === undefined ? undefined : await this.#fetchState(powerSensor, call)
-    const sensor = measured?.ok ? measured.value : undefined
-    this.#trackChanges(shown.value, wattsOf(sensor))
+    const sensorResult = powerSensor === undefined ? undefined : await this.#fetchState(powerSensor, call)
+    const sensor = sensorResult?.ok ? sensorResult.value : undefined
+    this.#trackChanges(entityState.value, parseSensorWatts(sensor))
     const reading =
       this.#unconfirmedCommand === undefined
-        ? { state: switchStateOf(shown.value), watts: wattsOf(sensor) }
+        ? { state: toSwitchState(entityState.value), watts: parseSensorWatts(sensor) }
         : { state: 'unknown' as const }
-    const outlets = [{ outlet: '', alias: sanitizeDeviceText(shown.value.attributes.friendly_name), ...reading }]
+    const outlets = [{ outlet: '', alias: sanitizeDeviceText(entityState.value.attributes.friendly_name), ...reading }]
     return { ok: true, value: { deviceId: deviceId.value, model: entity, transport: 'REST API', outlets } }
   }
 
@@ -88,11 +96,11 @@ class HomeAssistantProtocol implements DeviceProtocol {
     // The service must be in the entity's domain, because it ignores other entities and still reports success.
     const [domain] = this.#settings.entity.split('.')
     const sent = await this.#callService(`${domain}/turn_${state}`, call)
-    if (this.#lastState !== undefined && (sent.ok || sent.error.mayHaveLanded)) {
-      const doubt = { shown: this.#lastState, reports: 0 }
-      if (this.#lastState.state !== state) this.#unconfirmedCommand = doubt
+    if (this.#lastState !== undefined && (sent.ok || sent.error.mayHaveTakenEffect)) {
+      const pendingCommand = { shown: this.#lastState, reports: 0 }
+      if (this.#lastState.state !== state) this.#unconfirmedCommand = pendingCommand
       else if (state === 'on' && !this.#hasSeenChange && (this.#lastWatts ?? 0) >= MIN_RUNNING_WATTS)
-        this.#unconfirmedCommand ??= doubt
+        this.#unconfirmedCommand ??= pendingCommand
     }
     return sent.ok ? SUCCESS_OUTCOME : sent
   }
@@ -101,26 +109,27 @@ class HomeAssistantProtocol implements DeviceProtocol {
    * Tracks changes by value, not by timestamp, because Home Assistant gives retained values new timestamps after a
    * restart.
    */
-  #trackChanges(shown: EntityState, watts: number | undefined): void {
-    if (switchStateOf(shown) === 'unknown') return
-    const hasSwitched = this.#lastState !== undefined && this.#lastState.state !== shown.state
+  #trackChanges(entityState: EntityState, watts: number | undefined): void {
+    if (toSwitchState(entityState) === 'unknown') return
+    const hasSwitched = this.#lastState !== undefined && this.#lastState.state !== entityState.state
     const isNewValue = watts !== undefined && this.#lastWatts !== undefined && watts !== this.#lastWatts
-    this.#lastState = shown
+    this.#lastState = entityState
     this.#lastWatts = watts ?? this.#lastWatts
     this.#hasSeenChange ||= hasSwitched || isNewValue
-    const doubt = this.#unconfirmedCommand
-    if (doubt === undefined) return
-    if (isNewValue && shown.state === (watts >= MIN_LOAD_WATTS ? 'on' : 'off')) doubt.reports += 1
+    const pendingCommand = this.#unconfirmedCommand
+    if (pendingCommand === undefined) return
+    if (isNewValue && entityState.state === (watts >= MIN_LOAD_WATTS ? 'on' : 'off')) pendingCommand.reports += 1
     // If there is no power sensor, an operator can confirm the state only by reloading the integration in Home
     // Assistant, which changes `last_changed`.
-    const isReloaded = this.#lastWatts === undefined && shown.last_changed !== doubt.shown.last_changed
-    if (hasSwitched || isReloaded || doubt.reports >= READINGS_NEEDED_TO_CONFIRM) this.#unconfirmedCommand = undefined
+    const isReloaded = this.#lastWatts === undefined && entityState.last_changed !== pendingCommand.shown.last_changed
+    if (hasSwitched || isReloaded || pendingCommand.reports >= READINGS_NEEDED_TO_CONFIRM)
+      this.#unconfirmedCommand = undefined
   }
 
   async #callService(name: string, call: DeviceCall): Promise<DeviceOutcome<unknown>> {
     const body = { entity_id: this.#settings.entity }
     return parseJsonResponse(
-      await request(this.#settings, `services/${name}`, call, { body }),
+      await callHomeAssistantApi(this.#settings, `services/${name}`, call, { body }),
       changedStatesSchema,
       call,
       TOKEN_REJECTED_MESSAGE,
@@ -128,9 +137,10 @@ class HomeAssistantProtocol implements DeviceProtocol {
   }
 
   async #fetchState(entity: string, call: DeviceCall): Promise<DeviceOutcome<EntityState>> {
-    const answer = await request(this.#settings, `states/${entity}`, call)
-    if (answer.ok && answer.value.status === 404) return failed('no-such-outlet', `the entity ${entity} does not exist`)
-    return parseJsonResponse(answer, entityStateSchema, call, TOKEN_REJECTED_MESSAGE)
+    const response = await callHomeAssistantApi(this.#settings, `states/${entity}`, call)
+    if (response.ok && response.value.status === 404)
+      return failed('no-such-outlet', `the entity ${entity} does not exist`)
+    return parseJsonResponse(response, entityStateSchema, call, TOKEN_REJECTED_MESSAGE)
   }
 
   /**
@@ -141,12 +151,13 @@ class HomeAssistantProtocol implements DeviceProtocol {
     const { entity, pinDevice } = this.#settings
     if (!pinDevice) return { ok: true, value: entity }
     const body = { template: `{{ device_id('${entity}') | to_json }}` }
-    const refused = 'the token lacks administrator rights: use an administrator token, or set `pinDevice: false`'
+    const forbiddenMessage =
+      'the token lacks administrator rights: use an administrator token, or set `pinDevice: false`'
     const id = parseJsonResponse(
-      await request(this.#settings, 'template', call, { body }),
+      await callHomeAssistantApi(this.#settings, 'template', call, { body }),
       registryIdSchema,
       call,
-      refused,
+      forbiddenMessage,
     )
     return id.ok ? { ok: true, value: id.value ?? entity } : id
   }

@@ -2,7 +2,7 @@ import { z } from 'zod'
 import { secret } from '../../../config/values.ts'
 import { tlsSchema } from '../../../io/tls/pinning.ts'
 import type { PowerDriver } from '../../../ports/power-device.ts'
-import { slowestCommandMs, timingSettings } from '../timing.ts'
+import { slowestCommandMs, timingSchemaFields } from '../timing.ts'
 
 const schema = z.strictObject({
   url: z
@@ -31,7 +31,7 @@ const schema = z.strictObject({
       'Remember which device the entity belongs to, so that the watchdog notices if the entity ID is reassigned. Requires an administrator token.',
     ),
   tls: tlsSchema().optional(),
-  ...timingSettings('10s', '15s'),
+  ...timingSchemaFields('10s', '15s'),
 })
 
 export type HomeAssistantSettings = z.output<typeof schema>
@@ -40,7 +40,7 @@ export type HomeAssistantSettings = z.output<typeof schema>
 export const homeAssistantDriver = {
   driver: 'home-assistant',
   schema,
-  addressing: ({ url }) => ({ outlet: 'none', hub: URL.parse(String(url))?.hostname.replace(/^\[|\]$/g, '') }),
+  getAddressing: ({ url }) => ({ outlet: 'none', hub: URL.parse(String(url))?.hostname.replace(/^\[|\]$/g, '') }),
   endpoint: ({ url, entity }) => `${url} ${entity}`,
   secretInClear: ({ url }) =>
     url.startsWith('http:')
@@ -51,7 +51,7 @@ export const homeAssistantDriver = {
         }
       : undefined,
   slowestCommandMs,
-  create: async (name, settings) => (await import('./device.ts')).createHomeAssistant(name, settings),
+  create: async (name, settings) => (await import('./device.ts')).createHomeAssistantDevice(name, settings),
   async setup() {
     const { setup } = await import('./setup.ts')
     return { ...setup, hubSchema: schema.omit({ entity: true, powerSensor: true }) }

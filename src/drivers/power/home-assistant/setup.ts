@@ -1,16 +1,16 @@
 import { z } from 'zod'
 import type { DeviceSetup, HubSwitch } from '../../../ports/power-device.ts'
-import { originOf, parseJsonResponse } from '../http-request.ts'
+import { formatOrigin, parseJsonResponse } from '../http-request.ts'
 import { searchMdns } from '../mdns.ts'
 import { sanitizeDeviceText } from '../verified-device.ts'
 import {
   type ApiSettings,
+  callHomeAssistantApi,
   type EntityState,
   entityStateSchema,
-  request,
-  switchStateOf,
+  parseSensorWatts,
   TOKEN_REJECTED_MESSAGE,
-  wattsOf,
+  toSwitchState,
 } from './api.ts'
 
 const DEFAULT_PORT = 8123
@@ -31,7 +31,7 @@ export const setup: DeviceSetup<ApiSettings> = {
     value: [
       {
         key: 'url',
-        value: address.includes('://') ? address : originOf(address, port),
+        value: address.includes('://') ? address : formatOrigin(address, port),
         comment: 'Home Assistant must not run on a host whose power it controls',
       },
       { key: 'token', value: secret },
@@ -39,15 +39,15 @@ export const setup: DeviceSetup<ApiSettings> = {
   }),
   async inspect(hub) {
     const call = { signal: new AbortController().signal }
-    const answer = await request(hub, 'states', call, { maxAnswerBytes: MAX_STATES_BYTES })
-    const states = parseJsonResponse(answer, z.array(entityStateSchema), call, TOKEN_REJECTED_MESSAGE)
+    const response = await callHomeAssistantApi(hub, 'states', call, { maxResponseBytes: MAX_STATES_BYTES })
+    const states = parseJsonResponse(response, z.array(entityStateSchema), call, TOKEN_REJECTED_MESSAGE)
     if (!states.ok)
       return {
         ok: false,
         error: { ...states.error, sentence: `Home Assistant at ${hub.url}: ${states.error.sentence}` },
       }
     const byId = new Map(states.value.map((state) => [state.entity_id, state]))
-    const outlets = states.value.filter(mayBePlug).map((each) => toHubSwitch(each, byId))
+    const outlets = states.value.filter(mayBePlug).map((candidate) => toHubSwitch(candidate, byId))
     return { ok: true, value: { deviceId: hub.url, model: 'Home Assistant', transport: 'REST API', outlets } }
   },
   search: (network) =>
@@ -65,13 +65,13 @@ function mayBePlug({ entity_id, attributes }: EntityState): boolean {
 function toHubSwitch(entity: EntityState, byId: ReadonlyMap<string, EntityState>): HubSwitch {
   const stem = entity.entity_id.replace(/^\w+/, 'sensor')
   const sensor = SENSOR_SUFFIXES.map((suffix) => byId.get(`${stem}_${suffix}`)).find(
-    (each) => wattsOf(each) !== undefined,
+    (candidate) => parseSensorWatts(candidate) !== undefined,
   )
   return {
     outlet: entity.entity_id,
-    state: switchStateOf(entity),
+    state: toSwitchState(entity),
     alias: sanitizeDeviceText(entity.attributes.friendly_name),
-    watts: wattsOf(sensor),
+    watts: parseSensorWatts(sensor),
     section: [
       { key: 'entity', value: entity.entity_id },
       { key: 'powerSensor', value: sensor?.entity_id, example: `${stem}_power` },

@@ -3,7 +3,7 @@ import { parseJsonObject } from '../../../core/json.ts'
 import type { DeviceOutcome } from '../../../ports/power-device.ts'
 import { searchByUdp } from '../udp-search.ts'
 import { sanitizeText, unsupportedTypeReason } from './dialects/dialect.ts'
-import { sysinfoMessage } from './dialects/iot.ts'
+import { buildSysinfoMessage } from './dialects/iot.ts'
 import { COMPATIBILITY_HINT } from './transports/exchange.ts'
 import { xorDecrypt, xorEncrypt } from './transports/legacy/cipher.ts'
 import { DISCOVERY_PORT_V2, PROBE_V2 } from './wake.ts'
@@ -95,9 +95,9 @@ export function parseV2Response(datagram: Buffer, address: string): DiscoveredKa
   const result = v2ResponseSchema.safeParse(parseJsonObject(datagram.subarray(HEADER_BYTES_V2).toString('utf8'))).data
     ?.result
   if (result === undefined) return undefined
-  const { device_type: type, device_model: model = 'unknown model', mgt_encrypt_schm: offered } = result
-  const unusable = unsupportedTypeReason(type) ?? unsupportedProtocolReason(offered)
-  return { address, model, via: 'v2', port: offered.http_port, protocol: offered.encrypt_type, unusable }
+  const { device_type: type, device_model: model = 'unknown model', mgt_encrypt_schm: scheme } = result
+  const unusable = unsupportedTypeReason(type) ?? unsupportedProtocolReason(scheme)
+  return { address, model, via: 'v2', port: scheme.http_port, protocol: scheme.encrypt_type, unusable }
 }
 
 function unsupportedProtocolReason({
@@ -109,8 +109,11 @@ function unsupportedProtocolReason({
 }
 
 /** Merges two responses from one device. The legacy response has more detail and takes precedence. */
-function merge(before: DiscoveredKasaDevice | undefined, now: DiscoveredKasaDevice): DiscoveredKasaDevice {
-  return now.via === 'legacy' ? { ...before, ...now } : { ...now, ...before }
+function mergeResponses(
+  previous: DiscoveredKasaDevice | undefined,
+  current: DiscoveredKasaDevice,
+): DiscoveredKasaDevice {
+  return current.via === 'legacy' ? { ...previous, ...current } : { ...current, ...previous }
 }
 
 /**
@@ -123,13 +126,13 @@ export function broadcastDiscover(options: BroadcastOptions): Promise<DeviceOutc
     ...options,
     what: 'Kasa devices',
     address,
-    questions: [
-      { port, datagram: xorEncrypt(sysinfoMessage().text) },
+    queries: [
+      { port, datagram: xorEncrypt(buildSysinfoMessage().text) },
       { port: portV2, datagram: PROBE_V2 },
     ],
-    read(datagram, from, before) {
+    read(datagram, from, previous) {
       const device = (from.port === portV2 ? parseV2Response : parseLegacyResponse)(datagram, from.address)
-      return device === undefined ? [] : [merge(before, device)]
+      return device === undefined ? [] : [mergeResponses(previous, device)]
     },
   })
 }

@@ -1,6 +1,6 @@
 import { getEventListeners } from 'node:events'
 import { describe, expect, test } from 'vitest'
-import { connect, expectFailure, signal, useDeviceFixture } from './testing/device-bench.ts'
+import { connect, expectFailure, signal, useDeviceFixture } from './testing/device-fixture.ts'
 
 const bench = useDeviceFixture()
 
@@ -15,7 +15,7 @@ describe('cancellation', () => {
   test('a call that is aborted in advance sends nothing', async () => {
     expect(expectFailure(await connect(bench).turnOff('0', AbortSignal.abort()))).toMatchObject({
       code: 'aborted',
-      mayHaveLanded: false,
+      mayHaveTakenEffect: false,
     })
     expect(bench.device.paths).toEqual([])
   })
@@ -29,7 +29,7 @@ describe('cancellation', () => {
     }
     expect(expectFailure(await connect(bench).turnOff('0', controller.signal))).toMatchObject({
       code: 'aborted',
-      mayHaveLanded: false,
+      mayHaveTakenEffect: false,
     })
     expect(getEventListeners(controller.signal, 'abort')).toEqual([])
   })
@@ -43,14 +43,14 @@ describe('cancellation', () => {
     }
     expect(expectFailure(await connect(bench).turnOff('0', controller.signal))).toMatchObject({
       code: 'aborted',
-      mayHaveLanded: true,
+      mayHaveTakenEffect: true,
     })
   })
 
   test('an abort between two attempts ends the call', async () => {
     const controller = new AbortController()
     bench.device.alwaysFail('handshake1', 'hang-up')
-    bench.atPause = () => controller.abort()
+    bench.onSleep = () => controller.abort()
     expect(expectFailure(await connect(bench).turnOff('0', controller.signal)).code).toBe('aborted')
     expect(bench.slept).toEqual([250])
   })
@@ -70,7 +70,7 @@ describe('cancellation', () => {
     const waiting = client.turnOff('0', second.signal)
     const third = client.identify(signal())
     second.abort()
-    expect(expectFailure(await waiting)).toMatchObject({ code: 'aborted', mayHaveLanded: false })
+    expect(expectFailure(await waiting)).toMatchObject({ code: 'aborted', mayHaveTakenEffect: false })
     first.abort()
     expect(expectFailure(await stuck).code).toBe('aborted')
     expect(await third).toMatchObject({ ok: true })
@@ -150,11 +150,11 @@ describe('the timer inside the device', () => {
     const client = connect(bench)
     expect(expectFailure(await client.arm('1', 660, signal()))).toMatchObject({
       code: 'not-supported',
-      mayHaveLanded: false,
+      mayHaveTakenEffect: false,
     })
     expect(expectFailure(await client.disarm('1', signal()))).toMatchObject({
       code: 'not-supported',
-      mayHaveLanded: false,
+      mayHaveTakenEffect: false,
     })
   })
 })

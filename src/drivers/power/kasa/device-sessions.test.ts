@@ -1,13 +1,13 @@
 import { describe, expect, test } from 'vitest'
 import {
-  commandsWithoutOutlet,
   connect,
   expectFailure,
+  listCommandsWithoutOutlet,
+  listRelayMessages,
   PASSWORD,
-  relayMessages,
   signal,
   useDeviceFixture,
-} from './testing/device-bench.ts'
+} from './testing/device-fixture.ts'
 
 const bench = useDeviceFixture()
 
@@ -19,7 +19,7 @@ describe('sessions', () => {
     const outcome = await client.readAll(signal())
     expect(outcome.ok && outcome.value.map(({ watts }) => watts)).toEqual([1, 2, 3, 4, 5, 6])
     expect(bench.slept).toEqual([])
-    expect(commandsWithoutOutlet(bench)).toEqual([])
+    expect(listCommandsWithoutOutlet(bench)).toEqual([])
   })
 
   test('a session is renewed before the device expires it', async () => {
@@ -45,7 +45,7 @@ describe('sessions', () => {
   test('a 403 in every new session fails after the last attempt', async () => {
     bench.device.alwaysFail('request', { status: 403 })
     const error = expectFailure(await connect(bench).turnOff('0', signal()))
-    expect(error).toMatchObject({ code: 'refused', mayHaveLanded: false })
+    expect(error).toMatchObject({ code: 'refused', mayHaveTakenEffect: false })
     expect(bench.device.handshakes).toBe(3)
   })
 
@@ -74,7 +74,7 @@ describe('sessions', () => {
       await client.identify(signal())
       bench.device.alwaysFail('request', deed)
       const error = expectFailure(await client.turnOff('1', signal()))
-      expect(error).toMatchObject({ code, mayHaveLanded: true })
+      expect(error).toMatchObject({ code, mayHaveTakenEffect: true })
     },
   )
 
@@ -94,7 +94,7 @@ describe('sessions', () => {
     }
     expect(expectFailure(await connect(bench).turnOff('1', signal()))).toMatchObject({
       code: 'refused',
-      mayHaveLanded: true,
+      mayHaveTakenEffect: true,
     })
   })
 })
@@ -103,7 +103,7 @@ describe('timeouts', () => {
   test('an unanswered OFF is tried three times, a second apart, and may have taken effect', async () => {
     bench.device.script('request', 'ok', 'no-reply', 'no-reply', 'no-reply')
     const error = expectFailure(await connect(bench, { timeout: 500 }).turnOff('1', signal()))
-    expect(error).toMatchObject({ code: 'timeout', mayHaveLanded: true })
+    expect(error).toMatchObject({ code: 'timeout', mayHaveTakenEffect: true })
     expect(error.sentence).toContain('within 1 s')
     expect(bench.slept).toEqual([1000, 1000])
     expect(bench.device.states[1]).toBe(0)
@@ -112,8 +112,8 @@ describe('timeouts', () => {
   test('a timeout while reading has switched nothing', async () => {
     bench.device.alwaysFail('request', 'no-reply')
     const error = expectFailure(await connect(bench, { timeout: 400 }).turnOff('1', signal()))
-    expect(error).toMatchObject({ code: 'timeout', mayHaveLanded: false })
-    expect(relayMessages(bench)).toEqual([])
+    expect(error).toMatchObject({ code: 'timeout', mayHaveTakenEffect: false })
+    expect(listRelayMessages(bench)).toEqual([])
   })
 
   test('an unanswered handshake is a timeout', async () => {
@@ -140,7 +140,7 @@ describe('credentials', () => {
   test('wrong credentials are reported only after several spaced handshakes', async () => {
     bench.device.credentials = { username: 'other@example.com', password: 'other' }
     const error = expectFailure(await connect(bench).turnOff('0', signal()))
-    expect(error).toMatchObject({ code: 'credentials-refused', mayHaveLanded: false })
+    expect(error).toMatchObject({ code: 'credentials-refused', mayHaveTakenEffect: false })
     expect(error.sentence).toContain('4 handshakes')
     expect(bench.slept).toEqual([1000, 2000, 4000])
     expect(bench.device.handshakes).toBe(4)
@@ -150,7 +150,7 @@ describe('credentials', () => {
     bench.device.script('request', 'ok', 'hang-up')
     bench.device.script('handshake1', 'ok', 'mismatch', 'mismatch', 'mismatch', 'mismatch')
     const error = expectFailure(await connect(bench).turnOff('0', signal()))
-    expect(error).toMatchObject({ code: 'credentials-refused', mayHaveLanded: true })
+    expect(error).toMatchObject({ code: 'credentials-refused', mayHaveTakenEffect: true })
   })
 
   test('a secret that is missing is named', async () => {
@@ -162,7 +162,7 @@ describe('credentials', () => {
 
   test('a rotated secret takes effect', async () => {
     process.env.KASA_TEST_PASSWORD = 'outdated'
-    bench.atPause = () => {
+    bench.onSleep = () => {
       process.env.KASA_TEST_PASSWORD = PASSWORD
     }
     expect(await connect(bench).identify(signal())).toMatchObject({ ok: true })
@@ -182,7 +182,7 @@ describe('protocol detection', () => {
     expect(await client.turnOn('4', signal())).toMatchObject({ ok: true, value: { state: 'on' } })
     expect(await client.identify(signal())).toMatchObject({ value: { transport: 'klap-v2' } })
     expect(bench.slept).toEqual([])
-    expect(commandsWithoutOutlet(bench)).toEqual([])
+    expect(listCommandsWithoutOutlet(bench)).toEqual([])
   })
 
   test.each(['garbage', 'hang-up', 'mismatch', { status: 400 }, { status: 404 }] as const)(
@@ -237,7 +237,7 @@ describe('protocol detection', () => {
     await bench.device.openLegacy()
     bench.device.script('legacy', 'ok', 'no-reply', 'no-reply', 'no-reply')
     const error = expectFailure(await connect(bench, { transport: 'legacy', timeout: 400 }).turnOff('0', signal()))
-    expect(error).toMatchObject({ code: 'timeout', mayHaveLanded: true })
+    expect(error).toMatchObject({ code: 'timeout', mayHaveTakenEffect: true })
   })
 
   test('only the configured transport is tried', async () => {
@@ -250,7 +250,7 @@ describe('protocol detection', () => {
   test('the error for an unreachable device names both ports', async () => {
     await bench.device.closeKlap()
     const error = expectFailure(await connect(bench).turnOff('0', signal()))
-    expect(error).toMatchObject({ code: 'unreachable', mayHaveLanded: false })
+    expect(error).toMatchObject({ code: 'unreachable', mayHaveTakenEffect: false })
     expect(error.sentence).toContain(`port ${bench.device.httpPort} is closed`)
     expect(error.sentence).toContain(`port ${bench.device.legacyPort} is closed`)
   })

@@ -1,5 +1,5 @@
 import type { Dialect, OutletTarget, QueryFailure } from './dialects/dialect.ts'
-import type { RequestQueue } from './query.ts'
+import type { RequestQueue } from './request-queue.ts'
 
 /** The handle for one outlet's countdown timer. */
 export type Countdown = {
@@ -32,20 +32,20 @@ async function replaceRule(
  */
 async function verifyTimerRule(
   { line, timers, target }: Countdown,
-  wanted: boolean,
+  shouldExist: boolean,
   signal: AbortSignal,
 ): Promise<TimerResult> {
-  const listed = await line.ask(timers.list(target), signal)
-  if (!listed.ok) {
-    const unlisted = listed.errorCode !== undefined || listed.code === 'malformed-answer'
-    return unlisted ? SUCCESS : { ...listed, mayHaveLanded: true }
+  const listResult = await line.ask(timers.list(target), signal)
+  if (!listResult.ok) {
+    const isListUnsupported = listResult.errorCode !== undefined || listResult.code === 'malformed-answer'
+    return isListUnsupported ? SUCCESS : { ...listResult, mayHaveTakenEffect: true }
   }
-  const holds = timers.turnsOn(listed.value)
-  if (holds === undefined || holds === wanted) return SUCCESS
-  const what = wanted
+  const ruleExists = timers.hasTurnOnRule(listResult.value)
+  if (ruleExists === undefined || ruleExists === shouldExist) return SUCCESS
+  const what = shouldExist
     ? 'the device accepted the timer, but does not list it'
     : 'the device confirmed that its timers were deleted, but still lists one'
-  return { ok: false, code: 'refused', what, mayHaveLanded: true }
+  return { ok: false, code: 'refused', what, mayHaveTakenEffect: true }
 }
 
 /**
@@ -54,7 +54,7 @@ async function verifyTimerRule(
  */
 export async function armTimer(countdown: Countdown, seconds: number, signal: AbortSignal): Promise<TimerResult> {
   let added = await replaceRule(countdown, seconds, signal)
-  if (!added.ok && countdown.timers.fullCodes.includes(added.errorCode ?? 0))
+  if (!added.ok && countdown.timers.timerExistsCodes.includes(added.errorCode ?? 0))
     added = await replaceRule(countdown, seconds, signal)
   return added.ok ? verifyTimerRule(countdown, true, signal) : added
 }
@@ -73,6 +73,8 @@ export async function rearmTimerIfCancelled(
   seconds: number,
   signal: AbortSignal,
 ): Promise<TimerResult> {
-  const listed = await countdown.line.ask(countdown.timers.list(countdown.target), signal)
-  return listed.ok && countdown.timers.turnsOn(listed.value) === false ? armTimer(countdown, seconds, signal) : listed
+  const listResult = await countdown.line.ask(countdown.timers.list(countdown.target), signal)
+  return listResult.ok && countdown.timers.hasTurnOnRule(listResult.value) === false
+    ? armTimer(countdown, seconds, signal)
+    : listResult
 }

@@ -1,12 +1,12 @@
 import { describe, expect, test } from 'vitest'
 import {
-  commandsWithoutOutlet,
   connect,
   expectFailure,
-  relayMessages,
+  listCommandsWithoutOutlet,
+  listRelayMessages,
   signal,
   useDeviceFixture,
-} from './testing/device-bench.ts'
+} from './testing/device-fixture.ts'
 
 const bench = useDeviceFixture()
 
@@ -91,7 +91,7 @@ describe('reading', () => {
   test('a nonsensical reply is reported as malformed', async () => {
     bench.device.sysinfo = () => ({ model: 'HS300(US)' })
     const error = expectFailure(await connect(bench).readAll(signal()))
-    expect(error).toMatchObject({ code: 'malformed-answer', mayHaveLanded: false })
+    expect(error).toMatchObject({ code: 'malformed-answer', mayHaveTakenEffect: false })
     expect(error.sentence).toContain('deviceId')
   })
 })
@@ -103,7 +103,7 @@ describe('switching', () => {
     expect(bench.device.states).toEqual([1, 1, 1, 0, 1, 1])
     expect(await client.turnOn('3', signal())).toMatchObject({ ok: true, value: { outlet: '3', state: 'on' } })
     expect(bench.device.states).toEqual([1, 1, 1, 1, 1, 1])
-    expect(relayMessages(bench).map(({ context }) => context)).toEqual(
+    expect(listRelayMessages(bench).map(({ context }) => context)).toEqual(
       Array.from({ length: 2 }, () => ({ child_ids: [`${bench.device.deviceId}03`] })),
     )
   })
@@ -114,7 +114,7 @@ describe('switching', () => {
       children: bench.device.states.map((state, index) => ({ id: `0${index}`, state })),
     })
     expect(await connect(bench).turnOff('1', signal())).toMatchObject({ value: { state: 'off' } })
-    expect(relayMessages(bench)[0]?.context).toEqual({ child_ids: [`${bench.device.deviceId}01`] })
+    expect(listRelayMessages(bench)[0]?.context).toEqual({ child_ids: [`${bench.device.deviceId}01`] })
   })
 
   test('a false acknowledgement shows in the state that is read back', async () => {
@@ -133,7 +133,7 @@ describe('switching', () => {
         ? { system: { set_relay_state: { err_code: errorCode, err_msg: words } } }
         : undefined
     const error = expectFailure(await connect(bench).turnOff('0', signal()))
-    expect(error).toMatchObject({ code, mayHaveLanded: false })
+    expect(error).toMatchObject({ code, mayHaveTakenEffect: false })
     expect(error.sentence).toContain(words)
   })
 
@@ -145,7 +145,7 @@ describe('switching', () => {
     }
     bench.device.script('request', 'ok', 'ok')
     const error = expectFailure(await connect(bench).turnOff('0', signal()))
-    expect(error).toMatchObject({ code: 'unreachable', mayHaveLanded: true })
+    expect(error).toMatchObject({ code: 'unreachable', mayHaveTakenEffect: true })
   })
 
   test('a different device responding to the read-back is reported', async () => {
@@ -156,7 +156,7 @@ describe('switching', () => {
     }
     expect(expectFailure(await connect(bench).turnOff('0', signal()))).toMatchObject({
       code: 'identity-mismatch',
-      mayHaveLanded: true,
+      mayHaveTakenEffect: true,
     })
   })
 
@@ -195,7 +195,7 @@ describe('a plug', () => {
       ok: true,
       value: { outlet: '0', state: 'off' },
     })
-    expect(relayMessages(bench)).toEqual([{ system: { set_relay_state: { state: 0 } } }])
+    expect(listRelayMessages(bench)).toEqual([{ system: { set_relay_state: { state: 0 } } }])
     expect(expectFailure(await connect(bench).turnOff('1', signal())).code).toBe('no-such-outlet')
   })
 
@@ -212,12 +212,12 @@ describe('a plug', () => {
       if (JSON.stringify(message).includes('set_relay_state')) bench.device.sysinfo = () => bench.device.stripSysinfo()
       return undefined
     }
-    bench.atPause = () => {
+    bench.onSleep = () => {
       bench.device.states.fill(1)
     }
     expect(await connect(bench).turnOff('0', signal())).toMatchObject({ ok: true, value: { state: 'off' } })
-    expect(relayMessages(bench)).toHaveLength(2)
-    expect(commandsWithoutOutlet(bench)).toHaveLength(1)
+    expect(listRelayMessages(bench)).toHaveLength(2)
+    expect(listCommandsWithoutOutlet(bench)).toHaveLength(1)
     expect(bench.device.states).toEqual([0, 1, 1, 1, 1, 1])
   })
 
@@ -227,7 +227,7 @@ describe('a plug', () => {
     bench.device.script('handshake1', 'ok', 'ok', 'mismatch', 'ok', 'mismatch')
     expect(expectFailure(await connect(bench).turnOff('0', signal()))).toMatchObject({
       code: 'refused',
-      mayHaveLanded: true,
+      mayHaveTakenEffect: true,
     })
   })
 
@@ -236,7 +236,7 @@ describe('a plug', () => {
     bench.device.script('request', 'ok', 'hang-up', 'ok', 'hang-up', 'ok', 'hang-up')
     expect(expectFailure(await connect(bench).turnOff('0', signal()))).toMatchObject({
       code: 'unreachable',
-      mayHaveLanded: true,
+      mayHaveTakenEffect: true,
     })
   })
 })

@@ -1,5 +1,5 @@
 import assert from 'node:assert/strict'
-import { durationText } from '../../../core/phrase.ts'
+import { formatDurationText } from '../../../core/format.ts'
 import {
   type DeviceIdentity,
   type DeviceOutcome,
@@ -9,10 +9,10 @@ import {
 } from '../../../ports/power-device.ts'
 import { BACKOFF_AFTER_TIMEOUT_MS, callBudgetMs, MAX_TRIES } from './budget.ts'
 import { armTimer, type Countdown, disarmTimer, rearmTimerIfCancelled } from './device-timer.ts'
-import { failed, type Outlet, type Result, type Sysinfo } from './dialects/dialect.ts'
+import { failed, type KasaResult, type Outlet, type Sysinfo } from './dialects/dialect.ts'
 import type { KasaSettings } from './driver.ts'
-import { RequestQueue } from './query.ts'
-import { DeviceReader, type DeviceSnapshot, readingOf } from './reader.ts'
+import { DeviceReader, type DeviceSnapshot, toOutletReading } from './reader.ts'
+import { RequestQueue } from './request-queue.ts'
 import { type KasaRuntime, realRuntime } from './runtime.ts'
 import { Account } from './transports/account.ts'
 import { aesHandshake } from './transports/aes.ts'
@@ -29,7 +29,7 @@ import { wakeDevice } from './wake.ts'
  */
 const SNAPSHOT_MAX_AGE_MS = 60_000
 
-function transportsOf(settings: KasaSettings, runtime: KasaRuntime): Transport[] {
+function createTransports(settings: KasaSettings, runtime: KasaRuntime): Transport[] {
   const { address, port, transport, timeout: timeoutMs } = settings
   const link = { endpoint: { address, port, timeoutMs }, account: new Account(settings), runtime }
   return [
@@ -43,12 +43,12 @@ function transportsOf(settings: KasaSettings, runtime: KasaRuntime): Transport[]
 type FoundOutlet = { readonly info: DeviceSnapshot; readonly outlet: Outlet }
 
 /** Finds an outlet by its zero-based number. Aliases are not used, because a user could change one by accident. */
-function findOutlet(info: Sysinfo, outlet: string): Result<Outlet> {
+function findOutlet(info: Sysinfo, outlet: string): KasaResult<Outlet> {
   const found = info.outlets.find((candidate) => candidate.outlet === outlet)
   if (found !== undefined) return { ok: true, value: found }
-  const last = info.outlets.length - 1
-  const has = last === 0 ? 'only outlet 0' : `outlets 0 to ${last}`
-  return failed('no-such-outlet', `no such outlet: the ${info.model} has ${has}`, false)
+  const lastIndex = info.outlets.length - 1
+  const available = lastIndex === 0 ? 'only outlet 0' : `outlets 0 to ${lastIndex}`
+  return failed('no-such-outlet', `no such outlet: the ${info.model} has ${available}`, false)
 }
 
 /**
@@ -57,7 +57,7 @@ function findOutlet(info: Sysinfo, outlet: string): Result<Outlet> {
 export class KasaDevice implements PowerDevice {
   readonly name: string
   readonly driver = 'kasa'
-  readonly listsAll = true
+  readonly listsAllOutlets = true
   readonly #settings: KasaSettings
   readonly #runtime: KasaRuntime
   readonly #queue: RequestQueue
@@ -76,7 +76,7 @@ export class KasaDevice implements PowerDevice {
     this.name = name
     this.#settings = settings
     this.#runtime = runtime
-    this.#queue = new RequestQueue(new TransportDetector(transportsOf(settings, runtime)), runtime, () =>
+    this.#queue = new RequestQueue(new TransportDetector(createTransports(settings, runtime)), runtime, () =>
       wakeDevice(settings.address),
     )
     this.#reader = new DeviceReader(this.#queue)
@@ -84,17 +84,17 @@ export class KasaDevice implements PowerDevice {
 
   identify(signal: AbortSignal): Promise<DeviceOutcome<DeviceIdentity>> {
     return this.#call('identifying the device', signal, async (within) => {
-      const seen = await this.#readSnapshot(within)
-      if (!seen.ok) return seen
+      const snapshot = await this.#readSnapshot(within)
+      if (!snapshot.ok) return snapshot
       await this.#queue.prepareSession(within)
-      const info = seen.value
+      const info = snapshot.value
       this.#deviceId = info.deviceId
       const identity: DeviceIdentity = {
         deviceId: info.deviceId,
         model: info.model,
         firmware: info.firmware,
         transport: info.via,
-        outlets: info.outlets.map((outlet) => readingOf(outlet)),
+        outlets: info.outlets.map((outlet) => toOutletReading(outlet)),
       }
       return { ok: true, value: identity }
     })
@@ -102,9 +102,9 @@ export class KasaDevice implements PowerDevice {
 
   readAll(signal: AbortSignal): Promise<DeviceOutcome<readonly OutletReading[]>> {
     return this.#call('reading its outlets', signal, async (within) => {
-      const seen = await this.#readSnapshot(within)
-      if (!seen.ok) return seen
-      const readings = await this.#reader.meter(seen.value, seen.value.outlets, within)
+      const snapshot = await this.#readSnapshot(within)
+      if (!snapshot.ok) return snapshot
+      const readings = await this.#reader.meter(snapshot.value, snapshot.value.outlets, within)
       return signal.aborted ? failed('aborted', 'the call was cancelled', false) : { ok: true, value: readings }
     })
   }
@@ -141,7 +141,7 @@ export class KasaDevice implements PowerDevice {
     return this.#call(`arming the timer for outlet ${outlet}`, signal, async (within) => {
       const found = await this.#readAndFindOutlet(outlet, within)
       if (!found.ok) return found
-      const armed = await armTimer(this.#countdownFor(found.value), seconds, within)
+      const armed = await armTimer(this.#createCountdown(found.value), seconds, within)
       const dueMonoMs = this.#runtime.monoMs() + seconds * 1000
       if (armed.ok) this.#unconfirmedTimers.set(outlet, { deviceId: found.value.info.deviceId, dueMonoMs })
       // The power-off command comes next, so the session is opened now to avoid a delay.
@@ -155,7 +155,7 @@ export class KasaDevice implements PowerDevice {
     return this.#call(`disarming the timer for outlet ${outlet}`, signal, async (within) => {
       const found = await this.#readAndFindOutlet(outlet, within)
       if (!found.ok) return found
-      const disarmed = await disarmTimer(this.#countdownFor(found.value), within)
+      const disarmed = await disarmTimer(this.#createCountdown(found.value), within)
       return disarmed.ok ? { ok: true, value: undefined } : disarmed
     })
   }
@@ -168,39 +168,39 @@ export class KasaDevice implements PowerDevice {
 
   /** Runs one call within its time budget, and adds the device and the operation to the message of any failure. */
   async #call<T>(
-    deed: string,
+    operation: string,
     signal: AbortSignal,
-    work: (within: AbortSignal) => Promise<Result<T>>,
+    run: (within: AbortSignal) => Promise<KasaResult<T>>,
   ): Promise<DeviceOutcome<T>> {
     const budgetMs = callBudgetMs(this.#settings)
     const deadline = startDeadline(budgetMs, [signal, this.#closeController.signal])
-    const result = await work(deadline.signal).finally(() => deadline.end())
+    const result = await run(deadline.signal).finally(() => deadline.end())
     if (result.ok) return result
-    const { code, what, mayHaveLanded } = result
-    const late = code === 'aborted' && deadline.expired()
-    const words = late ? `timed out after ${durationText(budgetMs)}` : what
-    const sentence = `${this.name} (kasa at ${this.#settings.address}), ${deed}: ${words}`
-    return { ok: false, error: { code: late ? 'timeout' : code, sentence, mayHaveLanded } }
+    const { code, what, mayHaveTakenEffect } = result
+    const timedOut = code === 'aborted' && deadline.expired()
+    const reason = timedOut ? `timed out after ${formatDurationText(budgetMs)}` : what
+    const sentence = `${this.name} (kasa at ${this.#settings.address}), ${operation}: ${reason}`
+    return { ok: false, error: { code: timedOut ? 'timeout' : code, sentence, mayHaveTakenEffect } }
   }
 
-  async #readSnapshot(signal: AbortSignal): Promise<Result<DeviceSnapshot>> {
-    const seen = await this.#reader.look(signal)
-    if (seen.ok) this.#snapshot = { info: seen.value, atMonoMs: this.#runtime.monoMs() }
-    return seen
+  async #readSnapshot(signal: AbortSignal): Promise<KasaResult<DeviceSnapshot>> {
+    const snapshot = await this.#reader.inspect(signal)
+    if (snapshot.ok) this.#snapshot = { info: snapshot.value, atMonoMs: this.#runtime.monoMs() }
+    return snapshot
   }
 
-  async #readAndFindOutlet(outlet: string, signal: AbortSignal): Promise<Result<FoundOutlet>> {
-    const seen = await this.#readSnapshot(signal)
-    if (!seen.ok) return seen
-    this.#deviceId ??= seen.value.deviceId
-    if (seen.value.deviceId !== this.#deviceId) {
-      return failed('identity-mismatch', `device ${seen.value.deviceId} responded instead of ${this.#deviceId}`)
+  async #readAndFindOutlet(outlet: string, signal: AbortSignal): Promise<KasaResult<FoundOutlet>> {
+    const snapshot = await this.#readSnapshot(signal)
+    if (!snapshot.ok) return snapshot
+    this.#deviceId ??= snapshot.value.deviceId
+    if (snapshot.value.deviceId !== this.#deviceId) {
+      return failed('identity-mismatch', `device ${snapshot.value.deviceId} responded instead of ${this.#deviceId}`)
     }
-    const found = findOutlet(seen.value, outlet)
-    return found.ok ? { ok: true, value: { info: seen.value, outlet: found.value } } : found
+    const found = findOutlet(snapshot.value, outlet)
+    return found.ok ? { ok: true, value: { info: snapshot.value, outlet: found.value } } : found
   }
 
-  #countdownFor({ info, outlet }: FoundOutlet): Countdown {
+  #createCountdown({ info, outlet }: FoundOutlet): Countdown {
     return { line: this.#queue, timers: info.dialect.timers, target: outlet.target }
   }
 
@@ -215,74 +215,83 @@ export class KasaDevice implements PowerDevice {
     const seconds = Math.ceil((armed.dueMonoMs - this.#runtime.monoMs()) / 1000)
     if (seconds <= 0) return
     const deadline = startDeadline(this.#settings.timeout, [signal])
-    const kept = await rearmTimerIfCancelled(this.#countdownFor(found), seconds, deadline.signal).finally(() =>
+    const rearmed = await rearmTimerIfCancelled(this.#createCountdown(found), seconds, deadline.signal).finally(() =>
       deadline.end(),
     )
-    if (kept.ok) this.#unconfirmedTimers.delete(outlet)
+    if (rearmed.ok) this.#unconfirmedTimers.delete(outlet)
   }
 
-  async #readBack(outlet: string, signal: AbortSignal): Promise<Result<OutletReading>> {
+  async #readBack(outlet: string, signal: AbortSignal): Promise<KasaResult<OutletReading>> {
     const after = await this.#readAndFindOutlet(outlet, signal)
     if (!after.ok)
       return failed(after.code, `the command was accepted, but the result could not be verified: ${after.what}`, true)
     await this.#rearmTimer(after.value, signal)
     // The meter is not read, because it lags behind the relay and would delay the result.
-    return { ok: true, value: readingOf(after.value.outlet) }
+    return { ok: true, value: toOutletReading(after.value.outlet) }
   }
 
   /**
    * Turns the outlet off within `withinMs`. If there is no response by then, the connection is reset so that the
    * command cannot arrive late.
    */
-  async #switchOff(outlet: string, withinMs: number, signal: AbortSignal): Promise<Result<unknown>> {
-    const endMonoMs = this.#runtime.monoMs() + withinMs
+  async #switchOff(outlet: string, withinMs: number, signal: AbortSignal): Promise<KasaResult<unknown>> {
+    const deadlineMonoMs = this.#runtime.monoMs() + withinMs
     const deadline = startDeadline(withinMs, [signal])
     // The deadline is also compared with the clock, because a suspended process can resume before its timers fire.
-    const mayLeave = () => this.#runtime.monoMs() < endMonoMs
-    const seen = this.#recentSnapshot()
-    const switched = await this.#switch(outlet, 'off', deadline.signal, mayLeave, seen).finally(() => deadline.end())
+    const mayLeave = () => this.#runtime.monoMs() < deadlineMonoMs
+    const snapshot = this.#recentSnapshot()
+    const switched = await this.#switch(outlet, 'off', deadline.signal, mayLeave, snapshot).finally(() =>
+      deadline.end(),
+    )
     if (switched.ok || switched.code !== 'aborted' || !deadline.expired()) return switched
-    const within = durationText(withinMs)
-    const what = switched.mayHaveLanded
+    const within = formatDurationText(withinMs)
+    const what = switched.mayHaveTakenEffect
       ? `no response to the power-off command within ${within}`
       : `the power-off command could not be sent within ${within}, and will not be sent later: nothing was switched`
     return { ...switched, code: 'timeout', what }
   }
 
   #recentSnapshot(): DeviceSnapshot | undefined {
-    const seen = this.#snapshot
-    return seen !== undefined && this.#runtime.monoMs() - seen.atMonoMs < SNAPSHOT_MAX_AGE_MS ? seen.info : undefined
+    const snapshot = this.#snapshot
+    return snapshot !== undefined && this.#runtime.monoMs() - snapshot.atMonoMs < SNAPSHOT_MAX_AGE_MS
+      ? snapshot.info
+      : undefined
   }
 
   /**
    * Sends a switch command. A command for a single plug contains no ID, so a power strip that had taken over the plug's
    * address would switch all its outlets. The device is therefore identified before each attempt. Each retry to a plug
    * starts with a new handshake, because some firmware drops the session after every request. A command for a strip may
-   * reuse the outlet ID from an earlier reading (`seen`), because any other device would reject that ID.
+   * reuse the outlet ID from an earlier reading (`snapshot`), because any other device would reject that ID.
    */
   async #switch(
     outlet: string,
     state: 'on' | 'off',
     signal: AbortSignal,
     mayLeave: SendGuard = alwaysSend,
-    seen?: DeviceSnapshot,
-  ): Promise<Result<unknown>> {
-    let mayHaveLanded = false
-    const known = seen === undefined ? undefined : findOutlet(seen, outlet)
+    snapshot?: DeviceSnapshot,
+  ): Promise<KasaResult<unknown>> {
+    let mayHaveTakenEffect = false
+    const cachedOutlet = snapshot === undefined ? undefined : findOutlet(snapshot, outlet)
     if (
-      seen !== undefined &&
-      seen.deviceId === this.#deviceId &&
-      known?.ok === true &&
-      known.value.target.kind === 'child'
+      snapshot !== undefined &&
+      snapshot.deviceId === this.#deviceId &&
+      cachedOutlet?.ok === true &&
+      cachedOutlet.value.target.kind === 'child'
     ) {
-      const sent = await this.#queue.ask(seen.dialect.relay(known.value.target, state), signal, MAX_TRIES, mayLeave)
+      const sent = await this.#queue.ask(
+        snapshot.dialect.relay(cachedOutlet.value.target, state),
+        signal,
+        MAX_TRIES,
+        mayLeave,
+      )
       if (sent.ok) return sent
-      if (sent.code !== 'no-such-outlet' && sent.otherDialect !== true) return sent
-      mayHaveLanded = sent.mayHaveLanded
+      if (sent.code !== 'no-such-outlet' && sent.isProtocolMismatch !== true) return sent
+      mayHaveTakenEffect = sent.mayHaveTakenEffect
     }
     for (let attempt = 1; ; attempt += 1) {
       const found = await this.#readAndFindOutlet(outlet, signal)
-      if (!found.ok) return { ...found, mayHaveLanded }
+      if (!found.ok) return { ...found, mayHaveTakenEffect }
       const { target } = found.value.outlet
       const message = found.value.info.dialect.relay(target, state)
       if (target.kind === 'plug' && attempt > 1) this.#queue.forget()
@@ -290,9 +299,9 @@ export class KasaDevice implements PowerDevice {
         ? this.#queue.sendOnce(message, signal, mayLeave)
         : this.#queue.ask(message, signal, MAX_TRIES, mayLeave))
       if (sent.ok) return sent
-      mayHaveLanded ||= sent.mayHaveLanded
-      const final = target.kind === 'child' || sent.errorCode !== undefined || sent.code === 'aborted'
-      if (final || attempt >= MAX_TRIES) return { ...sent, mayHaveLanded }
+      mayHaveTakenEffect ||= sent.mayHaveTakenEffect
+      const isFinal = target.kind === 'child' || sent.errorCode !== undefined || sent.code === 'aborted'
+      if (isFinal || attempt >= MAX_TRIES) return { ...sent, mayHaveTakenEffect }
       await this.#runtime.sleep(BACKOFF_AFTER_TIMEOUT_MS, signal)
     }
   }

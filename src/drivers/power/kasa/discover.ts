@@ -12,15 +12,15 @@ export async function discoverKasa(
   address: string,
   options: DiscoverOptions = {},
 ): Promise<DeviceOutcome<DeviceIdentity>> {
-  const { signal = new AbortController().signal, ...given } = options
-  const settings = { address, port: 80, legacyPort: 9999, timeout: 5000, transport: 'auto' as const, ...given }
+  const { signal = new AbortController().signal, ...overrides } = options
+  const settings = { address, port: 80, legacyPort: 9999, timeout: 5000, transport: 'auto' as const, ...overrides }
   const device = new KasaDevice('strip', settings)
   try {
-    const identified = await device.identify(signal)
-    if (!identified.ok) return identified
+    const identity = await device.identify(signal)
+    if (!identity.ok) return identity
     // Identification does not read the meters. Their values help the user find an outlet, but are optional.
-    const read = await device.readAll(signal)
-    return read.ok ? { ok: true, value: { ...identified.value, outlets: read.value } } : identified
+    const readings = await device.readAll(signal)
+    return readings.ok ? { ok: true, value: { ...identity.value, outlets: readings.value } } : identity
   } finally {
     await device.close()
   }

@@ -1,17 +1,17 @@
 import { isIP } from 'node:net'
 import { z } from 'zod'
-import { ADDRESS_EXPECTED_PREFIX, duration, port, secret } from '../../../config/values.ts'
+import { duration, INVALID_ADDRESS_PREFIX, port, secret } from '../../../config/values.ts'
 import type { PowerDriver } from '../../../ports/power-device.ts'
 import { callBudgetMs } from './budget.ts'
 
-const HOST_NAME = /^[A-Za-z0-9](?:[A-Za-z0-9._-]*[A-Za-z0-9])?$/
+const HOST_NAME_PATTERN = /^[A-Za-z0-9](?:[A-Za-z0-9._-]*[A-Za-z0-9])?$/
 
 /** The configuration of a `kasa` power device. Outlet labels and limits are configured outside the driver. */
 export const schema = z
   .strictObject({
     address: z
       .string()
-      .refine((text) => isIP(text) !== 0 || HOST_NAME.test(text), `${ADDRESS_EXPECTED_PREFIX}, without a port`)
+      .refine((text) => isIP(text) !== 0 || HOST_NAME_PATTERN.test(text), `${INVALID_ADDRESS_PREFIX}, without a port`)
       .describe('Host name or IP address of the strip or plug. A fixed address (a DHCP reservation) is recommended.'),
     port: port().default(80).describe('The TCP port for the encrypted HTTP-based protocols (KLAP, TPAP and AES).'),
     legacyPort: port()
@@ -46,7 +46,7 @@ export const schema = z
 export type KasaSettings = z.output<typeof schema>
 
 /** The extra time for an aborted call to finish and for a busy event loop to notice. */
-const MARGIN_MS = 1000
+const TIMEOUT_MARGIN_MS = 1000
 
 /**
  * The power driver for TP-Link Kasa and Tapo strips and plugs. It supports KLAP, TPAP, AES and the legacy XOR protocol.
@@ -54,9 +54,9 @@ const MARGIN_MS = 1000
 export const kasaDriver = {
   driver: 'kasa',
   schema,
-  addressing: () => ({ outlet: 'required' }),
+  getAddressing: () => ({ outlet: 'required' }),
   endpoint: ({ address }) => address,
-  slowestCommandMs: (settings) => callBudgetMs(settings) + MARGIN_MS,
+  slowestCommandMs: (settings) => callBudgetMs(settings) + TIMEOUT_MARGIN_MS,
   async create(name, settings) {
     const { KasaDevice } = await import('./device.ts')
     return new KasaDevice(name, settings)

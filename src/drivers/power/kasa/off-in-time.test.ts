@@ -1,10 +1,10 @@
 import { afterEach, describe, expect, test } from 'vitest'
 import { Secret } from '../../../config/secret.ts'
 import { LAB_CREDENTIALS, type Lab, startLab } from '../../../lab/servers/index.ts'
-import { claimNetwork, FREE_PORTS } from '../../../lab/testing/network.ts'
+import { FREE_PORTS, reserveSubnet } from '../../../lab/testing/network.ts'
 import { homeLab } from '../../../lab/world/index.ts'
 import { KasaDevice } from './device.ts'
-import { connect, expectFailure, relayMessages, signal, useDeviceFixture } from './testing/device-bench.ts'
+import { connect, expectFailure, listRelayMessages, signal, useDeviceFixture } from './testing/device-fixture.ts'
 
 const bench = useDeviceFixture()
 
@@ -50,8 +50,8 @@ describe('a slow strip (handshake 4 s, answers 1 s)', () => {
   test('a slow strip without a prepared session gets no OFF, because it would be too late', async () => {
     takesItsTime(4000, 1000)
     const error = expectFailure(await connect(bench).turnOff('1', signal()))
-    expect(error).toMatchObject({ code: 'timeout', mayHaveLanded: false })
-    expect(relayMessages(bench)).toEqual([])
+    expect(error).toMatchObject({ code: 'timeout', mayHaveTakenEffect: false })
+    expect(listRelayMessages(bench)).toEqual([])
   })
 
   test('a slow strip is turned on however long that takes', async () => {
@@ -65,12 +65,15 @@ describe('an OFF', () => {
     const client = connect(bench)
     await client.identify(signal())
     bench.device.alwaysFail('request', 'hang-up')
-    bench.atPause = () => {
+    bench.onSleep = () => {
       bench.monoMs += 5000
     }
-    expect(expectFailure(await client.turnOff('1', signal()))).toMatchObject({ code: 'timeout', mayHaveLanded: true })
+    expect(expectFailure(await client.turnOff('1', signal()))).toMatchObject({
+      code: 'timeout',
+      mayHaveTakenEffect: true,
+    })
     // The second OFF was sent immediately in a new session, because the first had reused the session of the reading.
-    expect(relayMessages(bench)).toHaveLength(2)
+    expect(listRelayMessages(bench)).toHaveLength(2)
   })
 
   test.each([
@@ -88,9 +91,9 @@ describe('an OFF', () => {
       Object.defineProperty(bench, 'monoMs', { configurable: true, get: monoMs })
       expect(expectFailure(await client.turnOff('1', signal()))).toMatchObject({
         code: 'timeout',
-        mayHaveLanded: false,
+        mayHaveTakenEffect: false,
       })
-      expect(relayMessages(bench)).toEqual([])
+      expect(listRelayMessages(bench)).toEqual([])
     },
   )
 
@@ -118,7 +121,7 @@ describe('on a bad network', () => {
   async function open(transport: 'klap' | 'legacy') {
     lab = await startLab({
       spec: homeLab(),
-      network: await claimNetwork(),
+      network: await reserveSubnet(),
       ports: FREE_PORTS,
       transport: transport === 'klap' ? 'klap-v2' : 'legacy-xor',
     })
@@ -142,7 +145,7 @@ describe('on a bad network', () => {
     strip.plan({ kind: 'lose-command', how: 'silence', of: 'other', count: 2 })
     expect(expectFailure(await client.turnOff('0', signal(), 500))).toMatchObject({
       code: 'timeout',
-      mayHaveLanded: false,
+      mayHaveTakenEffect: false,
     })
     expect(strip.queries().map(({ methods }) => methods)).not.toContain('system.set_relay_state')
     expect(isOn()).toBe(true)
@@ -156,9 +159,9 @@ describe('on a bad network', () => {
       strip.plan({ kind: 'held-command', delayMs: 3000, count: 1 })
       expect(expectFailure(await client.turnOff('0', signal(), 1000))).toMatchObject({
         code: 'timeout',
-        mayHaveLanded: true,
+        mayHaveTakenEffect: true,
       })
-      await expect.poll(() => strip.cancelledCommands(), { timeout: 60_000 }).toBe(1)
+      await expect.poll(() => strip.countCancelledCommands(), { timeout: 60_000 }).toBe(1)
       expect(isOn()).toBe(true)
     },
     90_000,

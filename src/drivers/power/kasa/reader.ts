@@ -1,19 +1,19 @@
 import type { OutletReading } from '../../../ports/power-device.ts'
-import type { Dialect, Meter, Outlet, Result, Sysinfo } from './dialects/dialect.ts'
+import type { Dialect, KasaResult, Meter, Outlet, Sysinfo } from './dialects/dialect.ts'
 import { iotDialect } from './dialects/iot.ts'
 import { smartDialect } from './dialects/smart.ts'
-import type { RequestQueue } from './query.ts'
+import type { RequestQueue } from './request-queue.ts'
 import type { TransportKind, TransportLabel } from './transports/exchange.ts'
 
 /**
  * Energy meter requests get fewer attempts, so that an unresponsive meter does not delay the other readings for long.
  */
-const METER_TRIES = 2
+const MAX_METER_ATTEMPTS = 2
 
 /** The state of a device from one reading. */
 export type DeviceSnapshot = Sysinfo & { readonly via: TransportLabel; readonly dialect: Dialect }
 
-export const readingOf = ({ outlet, state, alias, faults }: Outlet, watts?: number): OutletReading => ({
+export const toOutletReading = ({ outlet, state, alias, faults }: Outlet, watts?: number): OutletReading => ({
   outlet,
   state,
   watts,
@@ -35,32 +35,32 @@ export class DeviceReader {
     tpap: smartDialect,
   }
 
-  constructor(line: RequestQueue) {
-    this.#queue = line
+  constructor(queue: RequestQueue) {
+    this.#queue = queue
   }
 
-  async look(signal: AbortSignal): Promise<Result<DeviceSnapshot>> {
-    let carrier: TransportKind = 'klap'
-    const greeting = (kind: TransportKind) => {
-      carrier = kind
+  async inspect(signal: AbortSignal): Promise<KasaResult<DeviceSnapshot>> {
+    let transportKind: TransportKind = 'klap'
+    const buildInfoRequest = (kind: TransportKind) => {
+      transportKind = kind
       return this.#dialects[kind].greeting()
     }
-    let greeted = await this.#queue.ask(greeting, signal)
-    if (!greeted.ok && greeted.otherDialect === true) {
-      this.#dialects[carrier] = this.#dialects[carrier] === iotDialect ? smartDialect : iotDialect
-      greeted = await this.#queue.ask(greeting, signal)
+    let response = await this.#queue.ask(buildInfoRequest, signal)
+    if (!response.ok && response.isProtocolMismatch === true) {
+      this.#dialects[transportKind] = this.#dialects[transportKind] === iotDialect ? smartDialect : iotDialect
+      response = await this.#queue.ask(buildInfoRequest, signal)
     }
-    if (!greeted.ok) return greeted
-    const dialect = this.#dialects[carrier]
-    const described = await dialect.describe(greeted.value, (message) => this.#queue.ask(message, signal))
-    return described.ok ? { ok: true, value: { ...described.value, via: greeted.via, dialect } } : described
+    if (!response.ok) return response
+    const dialect = this.#dialects[transportKind]
+    const sysinfo = await dialect.describe(response.value, (message) => this.#queue.ask(message, signal))
+    return sysinfo.ok ? { ok: true, value: { ...sysinfo.value, via: response.via, dialect } } : sysinfo
   }
 
   /** Returns the outlets' readings with their watts. The watts are omitted for a meter that fails. */
-  async meter(seen: DeviceSnapshot, outlets: readonly Outlet[], signal: AbortSignal): Promise<OutletReading[]> {
-    const meters = new Set(seen.metered ? seen.dialect.meters : [])
+  async meter(snapshot: DeviceSnapshot, outlets: readonly Outlet[], signal: AbortSignal): Promise<OutletReading[]> {
+    const meters = new Set(snapshot.hasEnergyMeter ? snapshot.dialect.meters : [])
     const readings: OutletReading[] = []
-    for (const outlet of outlets) readings.push(readingOf(outlet, await this.#readWatts(outlet, meters, signal)))
+    for (const outlet of outlets) readings.push(toOutletReading(outlet, await this.#readWatts(outlet, meters, signal)))
     return readings
   }
 
@@ -70,12 +70,12 @@ export class DeviceReader {
    */
   async #readWatts({ target }: Outlet, meters: Set<Meter>, signal: AbortSignal): Promise<number | undefined> {
     for (const meter of meters) {
-      const queried = await this.#queue.ask(meter.message(target), signal, METER_TRIES)
-      if (queried.ok) {
-        const watts = meter.watts(queried.value)
+      const result = await this.#queue.ask(meter.message(target), signal, MAX_METER_ATTEMPTS)
+      if (result.ok) {
+        const watts = meter.watts(result.value)
         if (watts !== undefined) return watts
-      } else if (queried.errorCode === undefined) meters.clear()
-      else if (queried.code === 'not-supported') meters.delete(meter)
+      } else if (result.errorCode === undefined) meters.clear()
+      else if (result.code === 'not-supported') meters.delete(meter)
     }
     return undefined
   }

@@ -12,7 +12,7 @@ export const setup: DeviceSetup<KasaSettings> = {
     needed: 'with-username',
     hint: 'Use --username to specify the TP-Link account that the device is linked to.',
   },
-  numbering: 'Outlet numbers start at 0, so the socket labelled 1 on the strip is outlet 0.',
+  outletNumberingHint: 'Outlet numbers start at 0, so the socket labelled 1 on the strip is outlet 0.',
   label: (outlet) => `Plug ${Number(outlet) + 1}`,
   section: async ({ address, port, username, secret }) => ({
     ok: true,

@@ -12,7 +12,7 @@ export const DISCOVERY_PORT_V2 = 20_002
  */
 export const PROBE_V2 = Buffer.from('020000010000000000000000463cb5d3', 'hex')
 
-let keyedProbe: Promise<Buffer> | undefined
+let cachedRsaProbe: Promise<Buffer> | undefined
 
 /**
  * Sends discovery datagrams to one device, without waiting for an answer. After a power loss, a Tapo plug with firmware
@@ -21,8 +21,8 @@ let keyedProbe: Promise<Buffer> | undefined
  */
 export function wakeDevice(address: string): void {
   send(PROBE_V2, address)
-  keyedProbe ??= createKeyedProbe()
-  keyedProbe.then((probe) => send(probe, address)).catch(() => {})
+  cachedRsaProbe ??= createRsaProbe()
+  cachedRsaProbe.then((probe) => send(probe, address)).catch(() => {})
 }
 
 /** Sends one datagram and ignores errors, because the next request reports if the device is still unreachable. */
@@ -33,7 +33,7 @@ function send(datagram: Buffer, address: string): void {
 }
 
 /** Builds the probe that carries an RSA key, like `_AesDiscoveryQuery` in python-kasa. */
-async function createKeyedProbe(): Promise<Buffer> {
+async function createRsaProbe(): Promise<Buffer> {
   const { publicKey } = await promisify(generateKeyPair)('rsa', { modulusLength: 2048 })
   const payload = Buffer.from(
     JSON.stringify({ params: { rsa_key: publicKey.export({ type: 'spki', format: 'pem' }) } }),

@@ -1,6 +1,6 @@
 import { NutConnection } from '../../../clients/nut/connection.ts'
 import type { NutFailure, NutOutcome } from '../../../clients/nut/protocol.ts'
-import { sanitizeLine } from '../../../core/visible.ts'
+import { sanitizeLine } from '../../../core/escape.ts'
 import type {
   DeviceErrorCode,
   DeviceIdentity,
@@ -23,7 +23,7 @@ import type { NutOutletSettings } from './driver.ts'
 // 2.8.5.
 
 /** Outlet 0 and commands without a number are excluded, because they switch the whole device. */
-const OFF_COMMAND = /^outlet\.((?:group\.)?[1-9]\d*)\.load\.off$/
+const OFF_COMMAND_PATTERN = /^outlet\.((?:group\.)?[1-9]\d*)\.load\.off$/
 
 const ERROR_CODE_BY_FAILURE: Readonly<Record<NutFailure, DeviceErrorCode>> = {
   unreachable: 'unreachable',
@@ -46,9 +46,9 @@ const STATUS_PATTERN = /^(on|off)(?:\/closed|\/open| with pending)?$/
 
 type Variables = ReadonlyMap<string, string | undefined>
 
-export function createNutOutlets(name: string, settings: NutOutletSettings): PowerDevice {
-  const facts = { name, driver: 'nut', address: `${settings.upsName}@${settings.server}`, timing: settings }
-  return new VerifiedDevice(facts, new NutProtocol(settings))
+export function createNutDevice(name: string, settings: NutOutletSettings): PowerDevice {
+  const options = { name, driver: 'nut', address: `${settings.upsName}@${settings.server}`, timing: settings }
+  return new VerifiedDevice(options, new NutProtocol(settings))
 }
 
 /**
@@ -66,17 +66,17 @@ class NutProtocol implements DeviceProtocol {
     this.#settings = settings
   }
 
-  async look(call: DeviceCall, only?: string): Promise<DeviceOutcome<DeviceIdentity>> {
+  async inspect(call: DeviceCall, onlyOutlet?: string): Promise<DeviceOutcome<DeviceIdentity>> {
     const { upsName, server, checkLogin } = this.#settings
-    const listed = await this.#withConnection(call, (upsd) =>
-      this.#loadVariablesAndCommands(upsd, checkLogin && only === undefined),
+    const loadResult = await this.#withConnection(call, (upsd) =>
+      this.#loadVariablesAndCommands(upsd, checkLogin && onlyOutlet === undefined),
     )
-    if (!listed.ok) return listed
+    if (!loadResult.ok) return loadResult
     const outlets = [...this.#commands]
-      .flatMap((command) => OFF_COMMAND.exec(command)?.[1] ?? [])
+      .flatMap((command) => OFF_COMMAND_PATTERN.exec(command)?.[1] ?? [])
       .filter((outlet) => this.#commands.has(`outlet.${outlet}.load.on`))
-      .sort((one, other) => one.length - other.length || (one < other ? -1 : 1))
-      .map((outlet) => this.#outletReading(outlet))
+      .sort((a, b) => a.length - b.length || (a < b ? -1 : 1))
+      .map((outlet) => this.#buildOutletReading(outlet))
     if (outlets.length === 0) return failed('refused', 'the device has no switchable outlets: see `upscmd -l`')
     const model = this.#firstDefinedVariable('device.model', 'ups.model') ?? 'NUT device'
     const deviceId =
@@ -88,12 +88,12 @@ class NutProtocol implements DeviceProtocol {
   }
 
   async switch({ outlet, state }: SwitchCommand, call: DeviceCall): Promise<DeviceOutcome<void>> {
-    const sent = await this.#instantCommand(call, `outlet.${outlet}.load.${state}`)
-    if (sent.ok || sent.error.mayHaveLanded) {
+    const result = await this.#sendInstantCommand(call, `outlet.${outlet}.load.${state}`)
+    if (result.ok || result.error.mayHaveTakenEffect) {
       const untilMs = performance.now() + this.#settings.verifyWithin
       this.#unconfirmedOutlets.set(outlet, { status: this.#firstDefinedVariable(`outlet.${outlet}.status`), untilMs })
     }
-    return sent
+    return result
   }
 
   /**
@@ -102,17 +102,17 @@ class NutProtocol implements DeviceProtocol {
    */
   async arm(outlet: string, seconds: number, call: DeviceCall): Promise<DeviceOutcome<void>> {
     if (!this.#settings.timer) return failed('not-supported', '`timer` is not set')
-    return this.#instantCommand(call, `outlet.${outlet}.load.on.delay`, String(seconds))
+    return this.#sendInstantCommand(call, `outlet.${outlet}.load.on.delay`, String(seconds))
   }
 
   disarm(outlet: string, call: DeviceCall): Promise<DeviceOutcome<void>> {
     return this.arm(outlet, -1, call)
   }
 
-  async #loadVariablesAndCommands(upsd: NutConnection, logsIn: boolean): Promise<DeviceOutcome<void>> {
+  async #loadVariablesAndCommands(upsd: NutConnection, shouldLogIn: boolean): Promise<DeviceOutcome<void>> {
     const { upsName } = this.#settings
     // upsd checks a password only when it is used, and LOGIN is the only use that does not affect the device.
-    const login = logsIn ? await upsd.ask('LOGIN', upsName) : undefined
+    const login = shouldLogIn ? await upsd.ask('LOGIN', upsName) : undefined
     if (login?.ok === false && login.code === 'access-denied') {
       return failed(
         'credentials-refused',
@@ -120,9 +120,9 @@ class NutProtocol implements DeviceProtocol {
       )
     }
     const variables = await upsd.list('VAR', upsName)
-    if (!variables.ok) return failureOf(variables)
+    if (!variables.ok) return toDeviceFailure(variables)
     const commands = await upsd.list('CMD', upsName)
-    if (!commands.ok) return failureOf(commands)
+    if (!commands.ok) return toDeviceFailure(commands)
     this.#variables = new Map(variables.value.map(([, , name = '', value]) => [name, value]))
     this.#commands = new Set(commands.value.map(([, , name = '']) => name))
     return SUCCESS_OUTCOME
@@ -132,10 +132,10 @@ class NutProtocol implements DeviceProtocol {
     return names.map((name) => sanitizeDeviceText(this.#variables.get(name))).find((value) => value !== undefined)
   }
 
-  #outletReading(outlet: string): OutletReading {
+  #buildOutletReading(outlet: string): OutletReading {
     const status = this.#firstDefinedVariable(`outlet.${outlet}.status`)
-    const doubt = this.#unconfirmedOutlets.get(outlet)
-    if (doubt !== undefined && (doubt.status !== status || performance.now() >= doubt.untilMs))
+    const unconfirmed = this.#unconfirmedOutlets.get(outlet)
+    if (unconfirmed !== undefined && (unconfirmed.status !== status || performance.now() >= unconfirmed.untilMs))
       this.#unconfirmedOutlets.delete(outlet)
     const alias = this.#firstDefinedVariable(`outlet.${outlet}.desc`, `outlet.${outlet}.name`)
     const state = STATUS_PATTERN.exec(status?.toLowerCase() ?? '')?.[1]
@@ -145,12 +145,12 @@ class NutProtocol implements DeviceProtocol {
     return { outlet, alias, state, watts: Number.isFinite(watts) && watts >= 0 ? watts : undefined }
   }
 
-  #instantCommand(call: DeviceCall, ...words: readonly string[]): Promise<DeviceOutcome<void>> {
+  #sendInstantCommand(call: DeviceCall, ...args: readonly string[]): Promise<DeviceOutcome<void>> {
     return this.#withConnection(call, async (upsd) => {
-      if (call.mayLeave?.() === false) return failed('timeout', 'the command could not be sent in time')
-      const sent = await upsd.ask('INSTCMD', this.#settings.upsName, ...words)
+      if (call.canSend?.() === false) return failed('timeout', 'the command could not be sent in time')
+      const result = await upsd.ask('INSTCMD', this.#settings.upsName, ...args)
       // If the connection is still open, upsd replied with ERR and did not forward the command.
-      return sent.ok ? SUCCESS_OUTCOME : failureOf(sent, upsd.closed)
+      return result.ok ? SUCCESS_OUTCOME : toDeviceFailure(result, upsd.closed)
     })
   }
 
@@ -160,13 +160,16 @@ class NutProtocol implements DeviceProtocol {
   ): Promise<DeviceOutcome<void>> {
     const { server: host, upsName: name, timeout } = this.#settings
     const opened = await NutConnection.open({ ...this.#settings, name, host }, timeout, signal)
-    const outcome = opened.ok ? await work(opened.value).finally(() => opened.value.close()) : failureOf(opened)
+    const outcome = opened.ok ? await work(opened.value).finally(() => opened.value.close()) : toDeviceFailure(opened)
     return outcome.ok || !signal.aborted
       ? outcome
-      : failed('aborted', 'the call was cancelled', outcome.error.mayHaveLanded)
+      : failed('aborted', 'the call was cancelled', outcome.error.mayHaveTakenEffect)
   }
 }
 
-function failureOf({ code, sentence }: NutOutcome<never> & { ok: false }, mayHaveLanded = false): DeviceOutcome<never> {
+function toDeviceFailure(
+  { code, sentence }: NutOutcome<never> & { ok: false },
+  mayHaveLanded = false,
+): DeviceOutcome<never> {
   return failed(ERROR_CODE_BY_FAILURE[code], sanitizeLine(sentence.replace(/\.$/, '')), mayHaveLanded)
 }

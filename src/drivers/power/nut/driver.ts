@@ -2,9 +2,9 @@ import { z } from 'zod'
 import { networkAddress, port, secret } from '../../../config/values.ts'
 import { tlsSchema } from '../../../io/tls/pinning.ts'
 import type { PowerDriver } from '../../../ports/power-device.ts'
-import { slowestCommandMs, timingSettings } from '../timing.ts'
+import { slowestCommandMs, timingSchemaFields } from '../timing.ts'
 
-const { timeout, verifyWithin } = timingSettings('5s', '60s')
+const { timeout, verifyWithin } = timingSchemaFields('5s', '60s')
 
 const schema = z.strictObject({
   server: networkAddress().describe(
@@ -45,7 +45,7 @@ export type NutOutletSettings = z.output<typeof schema>
 export const nutDriver = {
   driver: 'nut',
   schema,
-  addressing: ({ server }) => ({ outlet: 'required', hub: String(server) }),
+  getAddressing: ({ server }) => ({ outlet: 'required', hub: String(server) }),
   endpoint: ({ upsName, server, port }) => `${upsName}@${server}:${port}`,
   secretInClear: ({ server, tls }) =>
     tls
@@ -56,6 +56,6 @@ export const nutDriver = {
           remedy: 'Configure a certificate for upsd, and set `tls` for this device.',
         },
   slowestCommandMs,
-  create: async (name, settings) => (await import('./device.ts')).createNutOutlets(name, settings),
+  create: async (name, settings) => (await import('./device.ts')).createNutDevice(name, settings),
   setup: async () => (await import('./setup.ts')).setup,
 } satisfies PowerDriver<NutOutletSettings>

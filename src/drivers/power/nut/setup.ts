@@ -13,22 +13,22 @@ export const setup: DeviceSetup = {
     needed: 'with-username',
     hint: 'Specify a user from upsd.users with --username.',
   },
-  numbering: 'Outlet numbers start at 1, as in NUT: outlet.1 is outlet 1.',
+  outletNumberingHint: 'Outlet numbers start at 1, as in NUT: outlet.1 is outlet 1.',
   /** The address is `NAME@SERVER`, as for upsc. The name may be omitted if the server has only one device. */
   async section({ address, port, username, secret, overrides }) {
     if (username === undefined)
       return failed('credentials-refused', 'upsd requires a user name and password to switch outlets.')
     const at = address.indexOf('@')
     const server = address.slice(at + 1)
-    const given = at < 0 ? overrides.upsName : address.slice(0, at)
-    const found = given === undefined ? await findSingleDevice(server, port) : undefined
+    const requestedName = at < 0 ? overrides.upsName : address.slice(0, at)
+    const found = requestedName === undefined ? await findSingleDevice(server, port) : undefined
     if (found?.ok === false) return found
     return {
       ok: true,
       value: [
         { key: 'server', value: server, comment: 'upsd must not run on a host whose power it controls' },
         { key: 'port', value: port },
-        { key: 'upsName', value: given ?? found?.value },
+        { key: 'upsName', value: requestedName ?? found?.value },
         { key: 'username', value: username },
         { key: 'password', value: secret },
       ],

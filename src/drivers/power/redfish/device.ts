@@ -2,7 +2,7 @@ import { posix } from 'node:path'
 import { z } from 'zod'
 import type { HttpResponse } from '../../../io/http-client/call.ts'
 import type { DeviceIdentity, DeviceOutcome, OutletReading, PowerDevice } from '../../../ports/power-device.ts'
-import { basicAuthorization, httpRequest, originOf, parseJsonResponse } from '../http-request.ts'
+import { basicAuthorization, formatOrigin, httpRequest, parseJsonResponse } from '../http-request.ts'
 import { LoginBackoff } from '../login-backoff.ts'
 import {
   type DeviceCall,
@@ -29,35 +29,35 @@ const MAX_REDIRECTS = 3
 
 /** Only links that are paths are followed, so that a response cannot direct the password to another server. */
 const pathSchema = z.string().regex(/^\/[!-~]*$/)
-const linkSchema = z.object({ '@odata.id': pathSchema }).transform((one) => one['@odata.id'])
-const optionalText = z.unknown().transform(sanitizeDeviceText).optional()
+const linkSchema = z.object({ '@odata.id': pathSchema }).transform((link) => link['@odata.id'])
+const optionalTextSchema = z.unknown().transform(sanitizeDeviceText).optional()
 
-const serviceRootSchema = z.object({ UUID: optionalText, Systems: linkSchema })
+const serviceRootSchema = z.object({ UUID: optionalTextSchema, Systems: linkSchema })
 const collectionSchema = z.object({ Members: z.array(linkSchema) })
 const resetActionSchema = z.object({
   target: pathSchema,
   'ResetType@Redfish.AllowableValues': z.array(z.string()).catch([]),
 })
 const computerSystemSchema = z.object({
-  UUID: optionalText,
-  SerialNumber: optionalText,
-  Manufacturer: optionalText,
-  Model: optionalText,
-  BiosVersion: optionalText,
-  PowerState: optionalText,
+  UUID: optionalTextSchema,
+  SerialNumber: optionalTextSchema,
+  Manufacturer: optionalTextSchema,
+  Model: optionalTextSchema,
+  BiosVersion: optionalTextSchema,
+  PowerState: optionalTextSchema,
   Actions: z.object({ '#ComputerSystem.Reset': resetActionSchema.optional() }).optional(),
 })
 
 /** Maps a power state, ignoring case because firmware varies. `PoweringOn` and `PoweringOff` count as unknown. */
-function stateOf(powerState: string | undefined): OutletReading['state'] {
+function parsePowerState(powerState: string | undefined): OutletReading['state'] {
   const state = powerState?.toLowerCase()
   if (state === 'on' || state === 'paused') return 'on'
   return state === 'off' ? 'off' : 'unknown'
 }
 
-export function createRedfish(name: string, settings: Settings): PowerDevice {
-  const facts = { name, driver: 'redfish', address: settings.address, timing: settings, readsSlowly: true }
-  return new VerifiedDevice(facts, new RedfishProtocol(settings))
+export function createRedfishDevice(name: string, settings: Settings): PowerDevice {
+  const options = { name, driver: 'redfish', address: settings.address, timing: settings, hasSlowReads: true }
+  return new VerifiedDevice(options, new RedfishProtocol(settings))
 }
 
 /**
@@ -73,26 +73,26 @@ class RedfishProtocol implements DeviceProtocol {
     this.#settings = settings
   }
 
-  async look(call: DeviceCall): Promise<DeviceOutcome<DeviceIdentity>> {
+  async inspect(call: DeviceCall): Promise<DeviceOutcome<DeviceIdentity>> {
     const root = await this.#readRoot(call)
     if (!root.ok) return root
     const systems = await this.#get(root.value.Systems, collectionSchema, call)
     if (!systems.ok) return systems
-    const chosen = chooseSystem(systems.value.Members, this.#settings.system)
-    if (!chosen.ok) return chosen
-    const read = await this.#get(chosen.value, computerSystemSchema, call)
-    if (!read.ok) return read
-    const system = read.value
+    const systemPath = chooseSystem(systems.value.Members, this.#settings.system)
+    if (!systemPath.ok) return systemPath
+    const systemResult = await this.#get(systemPath.value, computerSystemSchema, call)
+    if (!systemResult.ok) return systemResult
+    const system = systemResult.value
     this.#resetAction = system.Actions?.['#ComputerSystem.Reset']
     if (this.#resetAction === undefined) return NO_RESET_ACTION_FAILURE
     // The BMC's own ID is preferred, because values from the host's firmware may be missing while the host is off.
-    const owner = root.value.UUID ?? system.UUID ?? system.SerialNumber ?? this.#settings.address
+    const baseId = root.value.UUID ?? system.UUID ?? system.SerialNumber ?? this.#settings.address
     const value = {
-      deviceId: `${owner.toLowerCase()}/${idOf(chosen.value)}`,
+      deviceId: `${baseId.toLowerCase()}/${getResourceId(systemPath.value)}`,
       model: [system.Manufacturer, system.Model].filter(Boolean).join(' ') || 'Redfish system',
       firmware: system.BiosVersion,
       transport: 'Redfish',
-      outlets: [{ outlet: '', state: stateOf(system.PowerState) }],
+      outlets: [{ outlet: '', state: parsePowerState(system.PowerState) }],
     }
     return { ok: true, value }
   }
@@ -104,15 +104,15 @@ class RedfishProtocol implements DeviceProtocol {
   async switch({ state }: SwitchCommand, call: DeviceCall): Promise<DeviceOutcome<void>> {
     if (this.#resetAction === undefined) return NO_RESET_ACTION_FAILURE
     const { target, 'ResetType@Redfish.AllowableValues': allowed } = this.#resetAction
-    const on = allowed.includes('ForceOn') && !allowed.includes('On') ? 'ForceOn' : 'On'
-    const type = state === 'on' ? on : 'ForceOff'
-    let answer = await this.#authenticatedRequest(target, call, JSON.stringify({ ResetType: type }))
+    const onResetType = allowed.includes('ForceOn') && !allowed.includes('On') ? 'ForceOn' : 'On'
+    const type = state === 'on' ? onResetType : 'ForceOff'
+    let response = await this.#authenticatedRequest(target, call, JSON.stringify({ ResetType: type }))
     // A BMC may list its reset types in a separate ActionInfo resource, or not at all.
-    if (type === 'On' && allowed.length === 0 && answer.ok && answer.value.status === 400) {
-      answer = await this.#authenticatedRequest(target, call, JSON.stringify({ ResetType: 'ForceOn' }))
+    if (type === 'On' && allowed.length === 0 && response.ok && response.value.status === 400) {
+      response = await this.#authenticatedRequest(target, call, JSON.stringify({ ResetType: 'ForceOn' }))
     }
-    if (!answer.ok) return answer
-    const { status } = answer.value
+    if (!response.ok) return response
+    const { status } = response.value
     if (status < 300) return SUCCESS_OUTCOME
     if (status === 401) return failed('credentials-refused', LOGIN_REJECTED_MESSAGE)
     if (status === 403)
@@ -121,9 +121,9 @@ class RedfishProtocol implements DeviceProtocol {
         'the BMC user is not allowed to control power: give the user the Operator role',
       )
     // A BMC may return an error if the system is already in the requested state.
-    const now = await this.look({ signal: call.signal })
-    if (now.ok && now.value.outlets[0]?.state === state) return SUCCESS_OUTCOME
-    const reason = /"MessageId"\s*:\s*"([\w.]{1,100})"/.exec(answer.value.text)?.[1]
+    const current = await this.inspect({ signal: call.signal })
+    if (current.ok && current.value.outlets[0]?.state === state) return SUCCESS_OUTCOME
+    const reason = /"MessageId"\s*:\s*"([\w.]{1,100})"/.exec(response.value.text)?.[1]
     // 302 and 303 may point to the result of a command that was accepted.
     const mayHaveLanded = status >= 500 || status === 302 || status === 303
     return failed(
@@ -138,26 +138,26 @@ class RedfishProtocol implements DeviceProtocol {
    * The root is public, so a success does not validate the login.
    */
   async #readRoot(call: DeviceCall): Promise<DeviceOutcome<z.output<typeof serviceRootSchema>>> {
-    const answer = await this.#request('/redfish/v1/', call)
-    if (answer.ok && answer.value.status === 401) return this.#get('/redfish/v1/', serviceRootSchema, call)
-    if (answer.ok && !this.#settings.https && String(answer.value.headers.location).startsWith('https:')) {
+    const response = await this.#request('/redfish/v1/', call)
+    if (response.ok && response.value.status === 401) return this.#get('/redfish/v1/', serviceRootSchema, call)
+    if (response.ok && !this.#settings.https && String(response.value.headers.location).startsWith('https:')) {
       return failed('refused', 'the BMC redirects to HTTPS: remove `https: false`, and check the port')
     }
-    if (!answer.ok && /certificate|CERT|UNABLE_TO_VERIFY/.test(answer.error.sentence)) {
+    if (!response.ok && /certificate|CERT|UNABLE_TO_VERIFY/.test(response.error.sentence)) {
       return failed(
-        answer.error.code,
-        `${answer.error.sentence}. If the certificate is the BMC's, pin it with tls.fingerprint`,
+        response.error.code,
+        `${response.error.sentence}. If the certificate is the BMC's, pin it with tls.fingerprint`,
       )
     }
-    return parseJsonResponse(answer, serviceRootSchema, call, 'the BMC denied access to Redfish')
+    return parseJsonResponse(response, serviceRootSchema, call, 'the BMC denied access to Redfish')
   }
 
-  async #get<T>(resource: string, shape: z.ZodType<T>, call: DeviceCall): Promise<DeviceOutcome<T>> {
-    const answer = await this.#authenticatedRequest(resource, call)
-    const isForbidden = answer.ok && answer.value.status === 403
+  async #get<T>(resource: string, schema: z.ZodType<T>, call: DeviceCall): Promise<DeviceOutcome<T>> {
+    const response = await this.#authenticatedRequest(resource, call)
+    const isForbidden = response.ok && response.value.status === 403
     return parseJsonResponse(
-      answer,
-      shape,
+      response,
+      schema,
       call,
       isForbidden ? "the BMC denied access: check the user's role and the BMC's license" : LOGIN_REJECTED_MESSAGE,
     )
@@ -165,32 +165,32 @@ class RedfishProtocol implements DeviceProtocol {
 
   async #authenticatedRequest(resource: string, call: DeviceCall, body?: string): Promise<DeviceOutcome<HttpResponse>> {
     const authorization = basicAuthorization(this.#settings.username, this.#settings.password.reveal())
-    const paused = this.#loginBackoff.holds(authorization)
-    if (paused !== undefined) return failed('credentials-refused', paused)
-    const answer = await this.#request(resource, call, { Authorization: authorization }, body)
-    if (answer.ok && answer.value.status === 401) this.#loginBackoff.refused(authorization)
-    else if (answer.ok && answer.value.status < 300) this.#loginBackoff.accepted()
-    return answer
+    const backoffReason = this.#loginBackoff.holds(authorization)
+    if (backoffReason !== undefined) return failed('credentials-refused', backoffReason)
+    const response = await this.#request(resource, call, { Authorization: authorization }, body)
+    if (response.ok && response.value.status === 401) this.#loginBackoff.refused(authorization)
+    else if (response.ok && response.value.status < 300) this.#loginBackoff.accepted()
+    return response
   }
 
   async #request(
     resource: string,
     call: DeviceCall,
-    login: object = {},
+    authHeaders: object = {},
     body?: string,
   ): Promise<DeviceOutcome<HttpResponse>> {
     const { address, port, https, tls, timeout } = this.#settings
-    let url = originOf(address, port, https ? 'https' : 'http') + resource
+    let url = formatOrigin(address, port, https ? 'https' : 'http') + resource
     const headers = {
       Accept: 'application/json',
       'OData-Version': '4.0',
       ...(body && { 'Content-Type': 'application/json' }),
-      ...login,
+      ...authHeaders,
     }
     for (let redirects = 0; ; redirects += 1) {
-      const answer = await httpRequest({ url, headers, body, tls, timeoutMs: timeout }, call)
-      const next = answer.ok && redirects < MAX_REDIRECTS && redirectTarget(answer.value, url, body !== undefined)
-      if (!next) return answer
+      const response = await httpRequest({ url, headers, body, tls, timeoutMs: timeout }, call)
+      const next = response.ok && redirects < MAX_REDIRECTS && resolveRedirect(response.value, url, body !== undefined)
+      if (!next) return response
       url = next
     }
   }
@@ -201,7 +201,7 @@ class RedfishProtocol implements DeviceProtocol {
  * result always has the configured scheme, address and port. A command is repeated only at the same resource, so that a
  * redirect cannot switch another system.
  */
-function redirectTarget({ status, headers }: HttpResponse, url: string, isCommand: boolean): string | undefined {
+function resolveRedirect({ status, headers }: HttpResponse, url: string, isCommand: boolean): string | undefined {
   if (![301, 302, 307, 308].includes(status) || typeof headers.location !== 'string') return undefined
   const [from, to] = [new URL(url), URL.parse(headers.location, url)]
   if (to === null || to.pathname === from.pathname) return undefined
@@ -209,18 +209,21 @@ function redirectTarget({ status, headers }: HttpResponse, url: string, isComman
   return isSameResource || (!isCommand && to.origin === from.origin) ? from.origin + to.pathname : undefined
 }
 
-const idOf = (resource: string) => sanitizeDeviceText(posix.basename(resource))
+const getResourceId = (resource: string) => sanitizeDeviceText(posix.basename(resource))
 
 /**
  * Selects the system to control. If there are several, one must be configured, because the first may be another host.
  */
-function chooseSystem(members: readonly string[], wanted: string | undefined): DeviceOutcome<string> {
-  const [only, ...more] = members.filter((member) => wanted === undefined || idOf(member) === wanted)
-  if (only !== undefined && more.length === 0) return { ok: true, value: only }
+function chooseSystem(members: readonly string[], systemId: string | undefined): DeviceOutcome<string> {
+  const [match, ...otherMatches] = members.filter(
+    (member) => systemId === undefined || getResourceId(member) === systemId,
+  )
+  if (match !== undefined && otherMatches.length === 0) return { ok: true, value: match }
   if (members.length === 0) return failed('refused', 'the BMC lists no systems')
-  const problem = wanted === undefined ? `the BMC manages ${members.length} systems` : `the BMC has no system ${wanted}`
+  const problem =
+    systemId === undefined ? `the BMC manages ${members.length} systems` : `the BMC has no system ${systemId}`
   return failed(
     'refused',
-    `${problem}: set system to one of ${members.slice(0, MAX_SYSTEMS_IN_MESSAGE).map(idOf).join(', ')}`,
+    `${problem}: set system to one of ${members.slice(0, MAX_SYSTEMS_IN_MESSAGE).map(getResourceId).join(', ')}`,
   )
 }

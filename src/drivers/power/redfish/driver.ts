@@ -2,7 +2,7 @@ import { z } from 'zod'
 import { networkAddress, port, secret } from '../../../config/values.ts'
 import { tlsSchema } from '../../../io/tls/pinning.ts'
 import type { PowerDriver } from '../../../ports/power-device.ts'
-import { slowestCommandMs, timingSettings } from '../timing.ts'
+import { slowestCommandMs, timingSchemaFields } from '../timing.ts'
 
 const schema = z
   .strictObject({
@@ -25,24 +25,24 @@ const schema = z
       .transform(String)
       .optional()
       .describe('The Redfish system ID, such as System.Embedded.1. Required only if the BMC manages several systems.'),
-    ...timingSettings('15s', '30s'),
+    ...timingSchemaFields('15s', '30s'),
   })
   .refine(({ https, tls }) => https || tls === undefined, { error: 'tls has no effect without https', path: ['tls'] })
 
 export type RedfishSettings = z.output<typeof schema>
 
-const portOf = ({ port, https }: RedfishSettings): number => port ?? (https ? 443 : 80)
+const resolvePort = ({ port, https }: RedfishSettings): number => port ?? (https ? 443 : 80)
 
 /** The power driver for one server, using the Redfish API of its BMC. */
 export const redfishDriver = {
   driver: 'redfish',
   schema,
-  addressing: () => ({ outlet: 'none' }),
-  endpoint: (settings) => `${settings.address}:${portOf(settings)} ${settings.system ?? ''}`.trim(),
+  getAddressing: () => ({ outlet: 'none' }),
+  endpoint: (settings) => `${settings.address}:${resolvePort(settings)} ${settings.system ?? ''}`.trim(),
   secretInClear: ({ address, https }) =>
     https ? undefined : { to: address, how: 'over plain HTTP', remedy: 'Remove `https: false`.' },
   slowestCommandMs,
   create: async (name, settings) =>
-    (await import('./device.ts')).createRedfish(name, { ...settings, port: portOf(settings) }),
+    (await import('./device.ts')).createRedfishDevice(name, { ...settings, port: resolvePort(settings) }),
   setup: async () => (await import('./setup.ts')).setup,
 } satisfies PowerDriver<RedfishSettings>

@@ -1,6 +1,6 @@
 import { isNetworkAddress } from '../../../config/values.ts'
 import type { DeviceOutcome, DeviceSetup, DiscoveryNetwork, FoundDevice } from '../../../ports/power-device.ts'
-import { fetchCertificatePin } from '../learn-pin.ts'
+import { fetchCertificatePin } from '../certificate-pin.ts'
 import { searchByUdp } from '../udp-search.ts'
 import { failed } from '../verified-device.ts'
 
@@ -19,8 +19,8 @@ export const setup: DeviceSetup = {
     if ((username ?? overrides.username) === undefined)
       return failed('credentials-refused', 'Redfish requires a username and password.')
     // An invalid address is reported later, by schema validation.
-    const learns = overrides.tls === undefined && overrides.https !== false && isNetworkAddress(address)
-    const pin = learns ? await fetchCertificatePin(address, Number(overrides.port ?? port ?? 443)) : undefined
+    const shouldFetchPin = overrides.tls === undefined && overrides.https !== false && isNetworkAddress(address)
+    const pin = shouldFetchPin ? await fetchCertificatePin(address, Number(overrides.port ?? port ?? 443)) : undefined
     if (pin?.ok === false) return pin
     const value = [
       { key: 'address', value: address },
@@ -42,13 +42,13 @@ export const setup: DeviceSetup = {
 async function search({ bindAddress, ssdp, waitMs }: DiscoveryNetwork): Promise<DeviceOutcome<readonly FoundDevice[]>> {
   if (ssdp === undefined) return { ok: true, value: [] }
   const { address, port } = ssdp
-  const question = `M-SEARCH * HTTP/1.1\r\nHOST: ${address}:${port}\r\nMAN: "ssdp:discover"\r\nMX: 1\r\nST: ${SEARCH_TARGET}\r\n\r\n`
+  const request = `M-SEARCH * HTTP/1.1\r\nHOST: ${address}:${port}\r\nMAN: "ssdp:discover"\r\nMX: 1\r\nST: ${SEARCH_TARGET}\r\n\r\n`
   return searchByUdp({
     what: 'Redfish services',
     bindAddress,
     address,
     waitMs,
-    questions: [{ port, datagram: Buffer.from(question) }],
+    queries: [{ port, datagram: Buffer.from(request) }],
     read(datagram, from): FoundDevice[] {
       const header = (name: string) => new RegExp(`^${name}: *(.*)`, 'im').exec(datagram.toString())?.[1] ?? ''
       // Some televisions and bridges respond to every search.

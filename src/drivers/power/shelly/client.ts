@@ -1,7 +1,7 @@
 import { hash, randomBytes } from 'node:crypto'
 import type { z } from 'zod'
 import type { DeviceOutcome } from '../../../ports/power-device.ts'
-import { basicAuthorization, httpRequest, httpsRedirectPort, originOf, parseJsonResponse } from '../http-request.ts'
+import { basicAuthorization, formatOrigin, httpRequest, httpsRedirectPort, parseJsonResponse } from '../http-request.ts'
 import type { DeviceCall } from '../verified-device.ts'
 import type { ShellySettings } from './driver.ts'
 
@@ -24,19 +24,19 @@ export class ShellyClient {
   }
 
   /** Sends a GET request, or a POST request if `body` is given. */
-  async ask<T>(path: string, shape: z.ZodType<T>, call: DeviceCall, body?: object): Promise<DeviceOutcome<T>> {
-    let answer = await this.#send(path, call, body)
+  async ask<T>(path: string, schema: z.ZodType<T>, call: DeviceCall, body?: object): Promise<DeviceOutcome<T>> {
+    let response = await this.#send(path, call, body)
     if (this.#settings.password === undefined)
-      return parseJsonResponse(answer, shape, call, 'the device requires a login: set `password`')
+      return parseJsonResponse(response, schema, call, 'the device requires a login: set `password`')
     // The device returns 401 for the first request or an expired nonce. It has not executed the request, so a retry is
     // safe.
-    if (answer.ok && answer.value.status === 401) {
-      this.#challenge = String(answer.value.headers['www-authenticate'] ?? 'Basic')
+    if (response.ok && response.value.status === 401) {
+      this.#challenge = String(response.value.headers['www-authenticate'] ?? 'Basic')
       this.#requiresDigest ||= /^Digest /i.test(this.#challenge)
       this.#nonceCount = 0
-      answer = await this.#send(path, call, body)
+      response = await this.#send(path, call, body)
     }
-    return parseJsonResponse(answer, shape, call, 'the device rejected the login: check `password`')
+    return parseJsonResponse(response, schema, call, 'the device rejected the login: check `password`')
   }
 
   /**
@@ -46,11 +46,16 @@ export class ShellyClient {
    */
   async #send(path: string, call: DeviceCall, body?: object) {
     const { address, https, tls } = this.#settings
-    const origin = originOf(address, this.#settings.port, https ? 'https' : 'http')
-    const answer = await this.#request({ origin, tls }, path, call, body)
-    const port = answer.ok && !https ? httpsRedirectPort(answer.value) : undefined
-    if (port === undefined) return answer
-    return this.#request({ origin: originOf(address, port, 'https'), tls: tls ?? { verify: false } }, path, call, body)
+    const origin = formatOrigin(address, this.#settings.port, https ? 'https' : 'http')
+    const response = await this.#request({ origin, tls }, path, call, body)
+    const port = response.ok && !https ? httpsRedirectPort(response.value) : undefined
+    if (port === undefined) return response
+    return this.#request(
+      { origin: formatOrigin(address, port, 'https'), tls: tls ?? { verify: false } },
+      path,
+      call,
+      body,
+    )
   }
 
   #request(
@@ -61,26 +66,26 @@ export class ShellyClient {
   ) {
     const { timeout: timeoutMs } = this.#settings
     const headers: Record<string, string> = body === undefined ? {} : { 'content-type': 'application/json' }
-    const authorization = this.#authorization(body === undefined ? 'GET' : 'POST', path)
+    const authorization = this.#buildAuthorization(body === undefined ? 'GET' : 'POST', path)
     if (authorization !== undefined) headers.authorization = authorization
     const url = `${origin}${path}`
     return httpRequest({ url, headers, tls, timeoutMs, body: body && JSON.stringify(body) }, call)
   }
 
-  #authorization(method: string, uri: string): string | undefined {
+  #buildAuthorization(method: string, uri: string): string | undefined {
     const { username, password } = this.#settings
     if (password === undefined || this.#challenge === '' || uri === '/shelly') return undefined
     if (!this.#requiresDigest) return basicAuthorization(username, password.reveal())
     this.#nonceCount += 1
     const request = { method, uri, count: this.#nonceCount, cnonce: randomBytes(12).toString('hex') }
-    return digestAuthorization(this.#challenge, 'admin', password.reveal(), request)
+    return buildDigestAuthorization(this.#challenge, 'admin', password.reveal(), request)
   }
 }
 
 type DigestRequest = { readonly method: string; readonly uri: string; readonly count: number; readonly cnonce: string }
 
 /** Builds a digest authorization header (RFC 7616) with SHA-256 and `qop=auth`, the only variant that Shelly uses. */
-export function digestAuthorization(
+export function buildDigestAuthorization(
   challenge: string,
   username: string,
   password: string,
@@ -92,8 +97,8 @@ export function digestAuthorization(
   const [realm, nonce] = [field('realm'), field('nonce')]
   const nc = count.toString(16).padStart(8, '0')
   const response = digest(digest(username, realm, password), nonce, nc, cnonce, 'auth', digest(method, uri))
-  const quoted = Object.entries({ username, realm, nonce, uri, cnonce, response }).map(
+  const quotedFields = Object.entries({ username, realm, nonce, uri, cnonce, response }).map(
     ([key, text]) => `${key}="${text}"`,
   )
-  return `Digest ${quoted.join(', ')}, algorithm=SHA-256, qop=auth, nc=${nc}`
+  return `Digest ${quotedFields.join(', ')}, algorithm=SHA-256, qop=auth, nc=${nc}`
 }

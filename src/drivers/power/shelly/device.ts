@@ -1,10 +1,10 @@
 import { z } from 'zod'
 import {
+  buildReportedFaults,
   type DeviceIdentity,
   type DeviceOutcome,
   type OutletReading,
   type PowerDevice,
-  reportedFaults,
 } from '../../../ports/power-device.ts'
 import {
   type DeviceCall,
@@ -16,7 +16,7 @@ import {
   VerifiedDevice,
 } from '../verified-device.ts'
 import { type ResolvedSettings, ShellyClient } from './client.ts'
-import { GEN_1, GEN_2, type Relay, type RelaySettings, type ShellyConfig } from './generations.ts'
+import { GEN_1_API, GEN_2_API, type Relay, type RelaySettings, type ShellyConfig } from './generations.ts'
 
 /**
  * How long a relay state that was read from the device may still be written back to it. Writing an older state could
@@ -24,16 +24,16 @@ import { GEN_1, GEN_2, type Relay, type RelaySettings, type ShellyConfig } from 
  */
 const MAX_STATE_AGE_MS = 2000
 
-const optionalText = z.string().nullish().transform(sanitizeDeviceText)
+const optionalTextSchema = z.string().nullish().transform(sanitizeDeviceText)
 
 /** The response of `/shelly`, which every generation serves without a login. */
 const deviceInfoSchema = z.object({
   mac: z.string().regex(/^[0-9a-f]{12}$/i),
   gen: z.int().default(1),
-  type: optionalText,
-  model: optionalText,
-  fw: optionalText,
-  ver: optionalText,
+  type: optionalTextSchema,
+  model: optionalTextSchema,
+  fw: optionalTextSchema,
+  ver: optionalTextSchema,
 })
 
 const PROTECTION_DESCRIPTIONS = new Map([
@@ -44,21 +44,23 @@ const PROTECTION_DESCRIPTIONS = new Map([
   ['undervoltage', 'undervoltage'],
 ])
 
-function faultsOf(errors: readonly string[], settings: RelaySettings | undefined): OutletReading['faults'] {
-  const trip = errors.map((error) => PROTECTION_DESCRIPTIONS.get(error)).find((words) => words !== undefined)
-  const initial = settings?.initialState
-  const followsInput = initial === 'match_input' || initial === 'switch'
-  return reportedFaults({
-    tripped: trip && `it reports ${trip}`,
+function detectFaults(errors: readonly string[], settings: RelaySettings | undefined): OutletReading['faults'] {
+  const tripReason = errors
+    .map((error) => PROTECTION_DESCRIPTIONS.get(error))
+    .find((description) => description !== undefined)
+  const initialState = settings?.initialState
+  const followsInput = initialState === 'match_input' || initialState === 'switch'
+  return buildReportedFaults({
+    tripped: tripReason && `it reports ${tripReason}`,
     'auto-off': settings?.hasAutoOff && '"auto off" is enabled',
     'stays-off':
-      initial === 'off' ? 'it is set to stay off at power-up' : followsInput && 'it is set to follow its input',
+      initialState === 'off' ? 'it is set to stay off at power-up' : followsInput && 'it is set to follow its input',
   })
 }
 
-export function createShelly(name: string, settings: ResolvedSettings): PowerDevice {
-  const facts = { name, driver: 'shelly', address: settings.address, timing: settings }
-  return new VerifiedDevice(facts, new ShellyProtocol(new ShellyClient(settings)))
+export function createShellyDevice(name: string, settings: ResolvedSettings): PowerDevice {
+  const options = { name, driver: 'shelly', address: settings.address, timing: settings }
+  return new VerifiedDevice(options, new ShellyProtocol(new ShellyClient(settings)))
 }
 
 /**
@@ -68,22 +70,22 @@ export function createShelly(name: string, settings: ResolvedSettings): PowerDev
  */
 class ShellyProtocol implements DeviceProtocol {
   readonly #client: ShellyClient
-  #generation = GEN_2
+  #generation = GEN_2_API
   #deviceConfig: ShellyConfig | undefined
 
   constructor(client: ShellyClient) {
     this.#client = client
   }
 
-  async look(call: DeviceCall, only?: string): Promise<DeviceOutcome<DeviceIdentity>> {
+  async inspect(call: DeviceCall, onlyOutlet?: string): Promise<DeviceOutcome<DeviceIdentity>> {
     const info = await this.#client.ask('/shelly', deviceInfoSchema, call)
     if (!info.ok) return info
     const { mac, gen, type, model = type ?? 'Shelly', fw, ver: firmware = fw } = info.value
-    this.#generation = gen === 1 ? GEN_1 : GEN_2
-    if (only === undefined) {
-      const setup = await this.#generation.setup(this.#client, call)
-      if (!setup.ok) return setup
-      this.#deviceConfig = setup.value
+    this.#generation = gen === 1 ? GEN_1_API : GEN_2_API
+    if (onlyOutlet === undefined) {
+      const config = await this.#generation.setup(this.#client, call)
+      if (!config.ok) return config
+      this.#deviceConfig = config.value
     }
     const relays = await this.#generation.relays(this.#client, call)
     if (!relays.ok) return relays
@@ -92,15 +94,15 @@ class ShellyProtocol implements DeviceProtocol {
     const sharedName = relays.value.length === 1 ? this.#deviceConfig?.device : undefined
     const outlets = relays.value.map(({ outlet, on, watts, errors }): OutletReading => {
       const settings = this.#deviceConfig?.relays.get(outlet)
-      const faults = faultsOf(errors, settings)
+      const faults = detectFaults(errors, settings)
       return { outlet, state: on ? 'on' : 'off', watts, alias: settings?.name ?? sharedName, faults }
     })
     return { ok: true, value: { deviceId: mac.toUpperCase(), model, firmware, transport: `Gen ${gen}`, outlets } }
   }
 
   async switch(command: SwitchCommand, call: DeviceCall): Promise<DeviceOutcome<void>> {
-    const sent = await this.#generation.set(this.#client, command, call)
-    if (!sent.ok) return sent
+    const result = await this.#generation.set(this.#client, command, call)
+    if (!result.ok) return result
     if (command.state === 'off') return SUCCESS_OUTCOME
     const after = await this.#readRelay(command.outlet, call)
     if (!after.ok) return failed(after.error.code, after.error.sentence, true)
@@ -123,11 +125,11 @@ class ShellyProtocol implements DeviceProtocol {
     if (!before.value.hasTimer) return SUCCESS_OUTCOME
     const command = { outlet, state: before.value.on ? 'on' : 'off' } as const
     const staleAtMs = performance.now() + MAX_STATE_AGE_MS
-    const sent = await this.#generation.set(this.#client, command, {
+    const result = await this.#generation.set(this.#client, command, {
       ...call,
-      mayLeave: () => performance.now() < staleAtMs,
+      canSend: () => performance.now() < staleAtMs,
     })
-    const after = sent.ok ? await this.#readRelay(outlet, call) : sent
+    const after = result.ok ? await this.#readRelay(outlet, call) : result
     if (!after.ok) return after
     return after.value.hasTimer
       ? failed('refused', 'the timer is still running: disable "auto on" and "auto off" on the device')
@@ -137,7 +139,7 @@ class ShellyProtocol implements DeviceProtocol {
   async #readRelay(outlet: string, call: DeviceCall): Promise<DeviceOutcome<Relay>> {
     const relays = await this.#generation.relays(this.#client, call)
     if (!relays.ok) return relays
-    const relay = relays.value.find((each) => each.outlet === outlet)
+    const relay = relays.value.find((candidate) => candidate.outlet === outlet)
     return relay === undefined ? failed('no-such-outlet', 'no such outlet') : { ok: true, value: relay }
   }
 }

@@ -2,7 +2,7 @@ import { z } from 'zod'
 import { networkAddress, port, secret } from '../../../config/values.ts'
 import { tlsSchema } from '../../../io/tls/pinning.ts'
 import type { PowerDriver } from '../../../ports/power-device.ts'
-import { slowestCommandMs, timingSettings } from '../timing.ts'
+import { slowestCommandMs, timingSchemaFields } from '../timing.ts'
 
 const schema = z.strictObject({
   address: networkAddress().describe('Host name or IP address of the Shelly. A DHCP reservation is recommended.'),
@@ -24,19 +24,19 @@ const schema = z.strictObject({
     .describe(
       'Use only digest authentication, so that the password itself is never sent. Gen 1 devices do not support this.',
     ),
-  ...timingSettings(),
+  ...timingSchemaFields(),
 })
 
 export type ShellySettings = z.output<typeof schema>
 
-const portOf = ({ port, https }: ShellySettings): number => port ?? (https ? 443 : 80)
+const resolvePort = ({ port, https }: ShellySettings): number => port ?? (https ? 443 : 80)
 
 /** The power driver for Shelly plugs and relays of every generation, using their local HTTP API. */
 export const shellyDriver = {
   driver: 'shelly',
   schema,
-  addressing: () => ({ outlet: 'required' }),
-  endpoint: (settings) => `${settings.address}:${portOf(settings)}`,
+  getAddressing: () => ({ outlet: 'required' }),
+  endpoint: (settings) => `${settings.address}:${resolvePort(settings)}`,
   secretInClear: ({ address, password, https, digestOnly }) =>
     password === undefined || https || digestOnly
       ? undefined
@@ -47,6 +47,6 @@ export const shellyDriver = {
         },
   slowestCommandMs,
   create: async (name, settings) =>
-    (await import('./device.ts')).createShelly(name, { ...settings, port: portOf(settings) }),
+    (await import('./device.ts')).createShellyDevice(name, { ...settings, port: resolvePort(settings) }),
   setup: async () => (await import('./setup.ts')).setup,
 } satisfies PowerDriver<ShellySettings>

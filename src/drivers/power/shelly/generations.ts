@@ -35,7 +35,7 @@ export interface GenerationApi {
 const wattsSchema = z.number().nonnegative().optional().catch(undefined)
 const nameSchema = z.object({ name: z.string().nullish().transform(sanitizeDeviceText) })
 
-const optionalText = z.string().optional().catch(undefined)
+const optionalTextSchema = z.string().optional().catch(undefined)
 const flagSchema = z.boolean().catch(false)
 
 const gen1RelaySchema = z.object({
@@ -55,25 +55,25 @@ const gen1StatusSchema = z
       const meter = meters.length === relays.length ? meters[index] : undefined
       // A model without a power meter reports a constant power value and no energy total. If its 0 W were treated as a
       // real measurement, the watchdog would not recover the host.
-      const measures = meter?.total !== undefined && meter.is_valid !== false
+      const hasMeter = meter?.total !== undefined && meter.is_valid !== false
       const errors = [...(isHot || overtemperature ? ['overtemp'] : []), ...(overpower ? ['overpower'] : [])]
-      return { outlet: String(index), on: ison, hasTimer: has_timer, errors, watts: measures ? meter.power : undefined }
+      return { outlet: String(index), on: ison, hasTimer: has_timer, errors, watts: hasMeter ? meter.power : undefined }
     }),
   )
-const gen1RelaySettings = nameSchema
-  .extend({ default_state: optionalText, auto_off: z.number().catch(0) })
+const gen1RelaySettingsSchema = nameSchema
+  .extend({ default_state: optionalTextSchema, auto_off: z.number().catch(0) })
   .transform(({ name, default_state, auto_off }) => ({ name, initialState: default_state, hasAutoOff: auto_off > 0 }))
 const gen1ConfigSchema = nameSchema
-  .extend({ relays: z.array(gen1RelaySettings).default([]) })
+  .extend({ relays: z.array(gen1RelaySettingsSchema).default([]) })
   .transform(({ name, relays }) => {
-    return { device: name, relays: new Map(relays.map((each, index) => [String(index), each])) }
+    return { device: name, relays: new Map(relays.map((relay, index) => [String(index), relay])) }
   })
 
-export const GEN_1: GenerationApi = {
+export const GEN_1_API: GenerationApi = {
   relays: (client, call) => client.ask('/status', gen1StatusSchema, call),
   setup: (client, call) => client.ask('/settings', gen1ConfigSchema, call),
-  set: (client, { outlet, state, onAfterSeconds }, call) => {
-    const timer = onAfterSeconds === undefined ? '' : `&timer=${onAfterSeconds}`
+  set: (client, { outlet, state, autoOnDelaySeconds }, call) => {
+    const timer = autoOnDelaySeconds === undefined ? '' : `&timer=${autoOnDelaySeconds}`
     return client.ask(`/relay/${outlet}?turn=${state}${timer}`, gen1RelaySchema, call)
   },
 }
@@ -84,49 +84,49 @@ const rpcResponseSchema = z.union([
 ])
 type Components = Readonly<Record<string, unknown>>
 
-async function rpc(
+async function callRpc(
   client: ShellyClient,
   method: string,
   call: DeviceCall,
   params?: object,
 ): Promise<DeviceOutcome<Components>> {
-  const answer = await client.ask('/rpc', rpcResponseSchema, call, { id: 1, method, params })
-  if (!answer.ok) return answer
-  if ('result' in answer.value) return { ok: true, value: answer.value.result }
-  const { code, message } = answer.value.error
+  const response = await client.ask('/rpc', rpcResponseSchema, call, { id: 1, method, params })
+  if (!response.ok) return response
+  if ('result' in response.value) return { ok: true, value: response.value.result }
+  const { code, message } = response.value.error
   return failed(
     'refused',
     `the device rejected ${method}: ${sanitizeDeviceText(message) ?? code}`,
-    call.mayLeave !== undefined,
+    call.canSend !== undefined,
   )
 }
 
 /** Returns the `switch:N` components that match the shape, each paired with its N. */
-function parseSwitchComponents<T>(components: Components, shape: z.ZodType<T>): [string, T][] {
+function parseSwitchComponents<T>(components: Components, schema: z.ZodType<T>): [string, T][] {
   return Object.entries(components).flatMap(([key, component]) => {
     const id = /^switch:(\d{1,3})$/.exec(key)?.[1]
-    const value = id === undefined ? undefined : shape.safeParse(component).data
+    const value = id === undefined ? undefined : schema.safeParse(component).data
     return id === undefined || value === undefined ? [] : [[id, value]]
   })
 }
 
-const switchStatus = z.object({
+const switchStatusSchema = z.object({
   output: z.boolean(),
   apower: wattsSchema,
   timer_duration: z.number().nullish(),
   errors: z.array(z.string()).catch([]),
-  source: optionalText,
+  source: optionalTextSchema,
 })
-const switchSettings = nameSchema
-  .extend({ initial_state: optionalText, auto_off: flagSchema })
+const switchSettingsSchema = nameSchema
+  .extend({ initial_state: optionalTextSchema, auto_off: flagSchema })
   .transform(({ name, initial_state, auto_off }) => ({ name, initialState: initial_state, hasAutoOff: auto_off }))
 const systemConfigSchema = z.object({ device: nameSchema })
 
-export const GEN_2: GenerationApi = {
+export const GEN_2_API: GenerationApi = {
   async relays(client, call) {
-    const status = await rpc(client, 'Shelly.GetStatus', call)
+    const status = await callRpc(client, 'Shelly.GetStatus', call)
     if (!status.ok) return status
-    const relays = parseSwitchComponents(status.value, switchStatus).map(
+    const relays = parseSwitchComponents(status.value, switchStatusSchema).map(
       ([outlet, { output, apower, timer_duration, errors, source }]) => {
         // The error clears when the device has cooled down, but `source` still names what turned the relay off.
         const causes = output || source === undefined ? errors : [...errors, source]
@@ -136,11 +136,11 @@ export const GEN_2: GenerationApi = {
     return { ok: true, value: relays }
   },
   async setup(client, call) {
-    const config = await rpc(client, 'Shelly.GetConfig', call)
+    const config = await callRpc(client, 'Shelly.GetConfig', call)
     if (!config.ok) return config
-    const relays = new Map(parseSwitchComponents(config.value, switchSettings))
+    const relays = new Map(parseSwitchComponents(config.value, switchSettingsSchema))
     return { ok: true, value: { device: systemConfigSchema.safeParse(config.value.sys).data?.device.name, relays } }
   },
-  set: (client, { outlet, state, onAfterSeconds }, call) =>
-    rpc(client, 'Switch.Set', call, { id: Number(outlet), on: state === 'on', toggle_after: onAfterSeconds }),
+  set: (client, { outlet, state, autoOnDelaySeconds }, call) =>
+    callRpc(client, 'Switch.Set', call, { id: Number(outlet), on: state === 'on', toggle_after: autoOnDelaySeconds }),
 }

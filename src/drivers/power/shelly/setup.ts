@@ -2,8 +2,8 @@ import { isNetworkAddress } from '../../../config/values.ts'
 import { parseJsonObject } from '../../../core/json.ts'
 import { httpCall } from '../../../io/http-client/call.ts'
 import type { DeviceSetup, SetupTarget } from '../../../ports/power-device.ts'
-import { httpsRedirectPort, originOf } from '../http-request.ts'
-import { fetchCertificatePin } from '../learn-pin.ts'
+import { fetchCertificatePin } from '../certificate-pin.ts'
+import { formatOrigin, httpsRedirectPort } from '../http-request.ts'
 import { searchMdns } from '../mdns.ts'
 
 const PROBE_TIMEOUT_MS = 5000
@@ -16,7 +16,7 @@ export const setup: DeviceSetup = {
     needed: 'on-demand',
     hint: 'Set SHELLY_PASSWORD to the password of the device.',
   },
-  numbering: 'Outlet numbers start at 0. Use outlet 0 for a plug or for output O1 of a relay.',
+  outletNumberingHint: 'Outlet numbers start at 0. Use outlet 0 for a plug or for output O1 of a relay.',
   async section(target) {
     const { address, username, secret, overrides } = target
     const { port, https, tls, generation } = await detectWebInterface(target)
@@ -46,21 +46,26 @@ type WebInterface = { port?: number; https?: true; tls?: { fingerprint: string }
  * reported when the device is read afterwards.
  */
 async function detectWebInterface({ address, port, overrides }: SetupTarget): Promise<WebInterface> {
-  const plain = { port, generation: 0 }
-  if (!isNetworkAddress(address)) return plain
-  const given = overrides.port === undefined ? port : Number(overrides.port)
-  let securePort = given ?? 443
+  const fallback = { port, generation: 0 }
+  if (!isNetworkAddress(address)) return fallback
+  const requestedPort = overrides.port === undefined ? port : Number(overrides.port)
+  let securePort = requestedPort ?? 443
   if (overrides.https !== true) {
-    const answer = await httpCall({ url: `${originOf(address, given ?? 80)}/shelly`, timeoutMs: PROBE_TIMEOUT_MS })
-    const redirected = answer.ok ? httpsRedirectPort(answer) : undefined
-    if (answer.ok && redirected === undefined)
-      return { port, generation: Number(parseJsonObject(answer.text)?.gen ?? 1) }
+    const response = await httpCall({
+      url: `${formatOrigin(address, requestedPort ?? 80)}/shelly`,
+      timeoutMs: PROBE_TIMEOUT_MS,
+    })
+    const redirectPort = response.ok ? httpsRedirectPort(response) : undefined
+    if (response.ok && redirectPort === undefined)
+      return { port, generation: Number(parseJsonObject(response.text)?.gen ?? 1) }
     // If `--set` has fixed the scheme or the port, the detected values cannot be saved, so the driver has to follow the
     // redirect itself.
-    const isFixed = overrides.https === false || (redirected !== undefined && overrides.port !== undefined)
-    if (isFixed || (!answer.ok && answer.code === 'timeout')) return plain
-    securePort = redirected ?? securePort
+    const isFixed = overrides.https === false || (redirectPort !== undefined && overrides.port !== undefined)
+    if (isFixed || (!response.ok && response.code === 'timeout')) return fallback
+    securePort = redirectPort ?? securePort
   }
   const pin = await fetchCertificatePin(address, securePort)
-  return pin.ok ? { ...plain, port: securePort === 443 ? undefined : securePort, https: true, tls: pin.value } : plain
+  return pin.ok
+    ? { ...fallback, port: securePort === 443 ? undefined : securePort, https: true, tls: pin.value }
+    : fallback
 }

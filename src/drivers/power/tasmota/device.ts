@@ -1,12 +1,12 @@
 import { z } from 'zod'
 import {
+  buildReportedFaults,
   type DeviceIdentity,
   type DeviceOutcome,
   type OutletReading,
   type PowerDevice,
-  reportedFaults,
 } from '../../../ports/power-device.ts'
-import { httpRequest, originOf, parseJsonResponse } from '../http-request.ts'
+import { formatOrigin, httpRequest, parseJsonResponse } from '../http-request.ts'
 import {
   type DeviceCall,
   type DeviceProtocol,
@@ -62,9 +62,9 @@ const statusSchema = z.object({
   StatusSTS: jsonObjectSchema,
 })
 
-export function createTasmota(name: string, settings: TasmotaSettings): PowerDevice {
-  const facts = { name, driver: 'tasmota', address: settings.address, timing: settings }
-  return new VerifiedDevice(facts, new TasmotaProtocol(settings))
+export function createTasmotaDevice(name: string, settings: TasmotaSettings): PowerDevice {
+  const options = { name, driver: 'tasmota', address: settings.address, timing: settings }
+  return new VerifiedDevice(options, new TasmotaProtocol(settings))
 }
 
 /**
@@ -79,13 +79,13 @@ class TasmotaProtocol implements DeviceProtocol {
     this.#settings = settings
   }
 
-  async look(call: DeviceCall, only?: string): Promise<DeviceOutcome<DeviceIdentity>> {
-    const answer = await this.#command('Status 0', call)
-    if (!answer.ok) return answer
-    const { data } = statusSchema.safeParse(answer.value)
+  async inspect(call: DeviceCall, onlyOutlet?: string): Promise<DeviceOutcome<DeviceIdentity>> {
+    const response = await this.#sendCommand('Status 0', call)
+    if (!response.ok) return response
+    const { data } = statusSchema.safeParse(response.value)
     if (data === undefined) return failed('malformed-answer', 'the response is not a valid Tasmota status')
-    if (only === undefined) await this.#readPulseTimes(call)
-    const outlets = outletsOf(data, this.#pulseTimes)
+    if (onlyOutlet === undefined) await this.#readPulseTimes(call)
+    const outlets = toOutletReadings(data, this.#pulseTimes)
     if (outlets.length === 0) return failed('refused', 'the device has no relay: check its template')
     const firmware = sanitizeDeviceText(data.StatusFWR.Version)
     return {
@@ -94,11 +94,12 @@ class TasmotaProtocol implements DeviceProtocol {
     }
   }
 
-  async switch({ outlet, state, onAfterSeconds }: SwitchCommand, call: DeviceCall): Promise<DeviceOutcome<void>> {
-    const plain = `Power${outlet} ${state === 'on' ? 1 : 0}`
-    const command = onAfterSeconds === undefined ? plain : `TimedPower${outlet} ${onAfterSeconds * 1000},0`
-    const sent = await this.#command(command, call)
-    return sent.ok ? SUCCESS_OUTCOME : sent
+  async switch({ outlet, state, autoOnDelaySeconds }: SwitchCommand, call: DeviceCall): Promise<DeviceOutcome<void>> {
+    const powerCommand = `Power${outlet} ${state === 'on' ? 1 : 0}`
+    const command =
+      autoOnDelaySeconds === undefined ? powerCommand : `TimedPower${outlet} ${autoOnDelaySeconds * 1000},0`
+    const result = await this.#sendCommand(command, call)
+    return result.ok ? SUCCESS_OUTCOME : result
   }
 
   /**
@@ -111,11 +112,11 @@ class TasmotaProtocol implements DeviceProtocol {
   }
 
   async disarm(outlet: string, call: DeviceCall): Promise<DeviceOutcome<void>> {
-    const cleared = await this.#command(`TimedPower${outlet}`, call)
-    if (!cleared.ok) return cleared
+    const response = await this.#sendCommand(`TimedPower${outlet}`, call)
+    if (!response.ok) return response
     // Firmware that ignores `TimedPower` would also ignore a power-off that is sent with that command.
-    const isKnown = Object.keys(cleared.value).some((key) => /^TimedPower/i.test(key))
-    return isKnown ? SUCCESS_OUTCOME : failed('not-supported', 'the device ignores the TimedPower command')
+    const isSupported = Object.keys(response.value).some((key) => /^TimedPower/i.test(key))
+    return isSupported ? SUCCESS_OUTCOME : failed('not-supported', 'the device ignores the TimedPower command')
   }
 
   /**
@@ -123,38 +124,38 @@ class TasmotaProtocol implements DeviceProtocol {
    * turned on.
    */
   async #readPulseTimes(call: DeviceCall): Promise<void> {
-    const answer = await this.#command('PulseTime', call)
-    if (!answer.ok) return
-    const times = pulseTimeSchema.safeParse(answer.value).data ?? []
-    this.#pulseTimes = { times, isIgnored: Object.keys(answer.value).length === 0 }
+    const response = await this.#sendCommand('PulseTime', call)
+    if (!response.ok) return
+    const times = pulseTimeSchema.safeParse(response.value).data ?? []
+    this.#pulseTimes = { times, isIgnored: Object.keys(response.value).length === 0 }
   }
 
-  async #command(cmnd: string, call: DeviceCall): Promise<DeviceOutcome<z.output<typeof jsonObjectSchema>>> {
+  async #sendCommand(cmnd: string, call: DeviceCall): Promise<DeviceOutcome<z.output<typeof jsonObjectSchema>>> {
     const { address, port, username, password, timeout: timeoutMs } = this.#settings
-    const origin = originOf(address, port)
+    const origin = formatOrigin(address, port)
     const login = password === undefined ? {} : { user: username, password: password.reveal() }
     const query = Object.entries({ ...login, cmnd }).map(([key, value]) => `${key}=${encodeURIComponent(value)}`)
     // With "HTTP API enable" off, Tasmota accepts only requests that name the device as their referrer.
     const request = { url: `${origin}/cm?${query.join('&')}`, headers: { referer: `${origin}/` }, timeoutMs }
-    const refused =
+    const authErrorMessage =
       password === undefined
         ? 'the device requires a login: set `password`'
         : 'the device rejected the login: check `password`'
-    const answer = parseJsonResponse(await httpRequest(request, call), jsonObjectSchema, call, refused)
-    if (!answer.ok) return answer
-    const warning = sanitizeDeviceText(answer.value.WARNING)
+    const response = parseJsonResponse(await httpRequest(request, call), jsonObjectSchema, call, authErrorMessage)
+    if (!response.ok) return response
+    const warning = sanitizeDeviceText(response.value.WARNING)
     // Older firmware rejects a login with status 200.
-    if (warning?.includes('password=')) return failed('credentials-refused', refused)
-    if (warning !== undefined) return failed('refused', `the device reports: ${warning}`, call.mayLeave !== undefined)
-    if (answer.value.Command === undefined) return answer
+    if (warning?.includes('password=')) return failed('credentials-refused', authErrorMessage)
+    if (warning !== undefined) return failed('refused', `the device reports: ${warning}`, call.canSend !== undefined)
+    if (response.value.Command === undefined) return response
     return failed(
-      answer.value.Command === 'Unknown' ? 'not-supported' : 'refused',
+      response.value.Command === 'Unknown' ? 'not-supported' : 'refused',
       `the device rejected the command ${cmnd}`,
     )
   }
 }
 
-function outletsOf(
+function toOutletReadings(
   { Status, StatusSNS, StatusSTS }: z.output<typeof statusSchema>,
   pulses: PulseTimeSettings,
 ): OutletReading[] {
@@ -162,15 +163,15 @@ function outletsOf(
   const meters = [StatusSNS?.ENERGY.Power ?? []].flat()
   return relays.map((key) => {
     const index = Number(key.slice('POWER'.length) || 1) - 1
-    const word = StatusSTS[key]
-    const isOn = word === 'ON' || (word !== 'OFF' && ((Status.Power >>> index) & 1) === 1)
+    const stateText = StatusSTS[key]
+    const isOn = stateText === 'ON' || (stateText !== 'OFF' && ((Status.Power >>> index) & 1) === 1)
     return {
       outlet: String(index + 1),
       state: isOn ? 'on' : 'off',
       // A single meter for a whole strip cannot be attributed to one outlet.
       watts: meters.length === relays.length ? meters[index] : undefined,
       alias: sanitizeDeviceText(Status.FriendlyName[index]),
-      faults: faultsOf(Status, pulses, index),
+      faults: detectFaults(Status, pulses, index),
     }
   })
 }
@@ -179,7 +180,7 @@ function outletsOf(
  * Returns the relay's faults. `PowerOnState` is 0 for off, 1 for on, 2 for toggle, 3 for the saved state, 4 for locked
  * on, and 5 for on after an inverted `PulseTime`.
  */
-function faultsOf(
+function detectFaults(
   settings: z.output<typeof statusSchema>['Status'],
   pulses: PulseTimeSettings,
   index: number,
@@ -188,13 +189,13 @@ function faultsOf(
   const isLocked = ((PowerLock >>> index) & 1) === 1
   const pulse = pulses.times[index] ?? 0
   const startsOff = PowerOnState === 0 || PowerOnState === 2 || (PowerOnState === 5 && pulse === 0)
-  const forgets = PowerOnState === 3 && SaveState === 0
-  return reportedFaults({
+  const losesState = PowerOnState === 3 && SaveState === 0
+  return buildReportedFaults({
     locked: PowerOnState === 4 ? 'PowerOnState 4 locks the relay' : isLocked && `PowerLock${index + 1} is set`,
     'auto-off': pulse > 0 && PowerOnState !== 5 && `PulseTime${index + 1} is ${pulse}`,
     'stays-off': startsOff
       ? `PowerOnState is ${PowerOnState}`
-      : forgets && 'SetOption0 is off, so the state is not saved',
+      : losesState && 'SetOption0 is off, so the state is not saved',
     'ignores-commands': pulses.isIgnored && 'its firmware acknowledges Tasmota commands that it does not support',
   })
 }

@@ -9,7 +9,7 @@ export const setup: DeviceSetup = {
     needed: 'on-demand',
     hint: 'Set TASMOTA_PASSWORD to the web password of the device.',
   },
-  numbering: 'Outlet numbers start at 1, as in Tasmota: Power1 is outlet 1.',
+  outletNumberingHint: 'Outlet numbers start at 1, as in Tasmota: Power1 is outlet 1.',
   section: async ({ address, port, username, secret }) => ({
     ok: true,
     value: [

@@ -4,16 +4,30 @@ import { planFping } from './fping-plan.ts'
 
 describe('the pace of a round', () => {
   test('a few hosts are pinged at the slowest rate', () => {
-    expect(planFping(5, 3000, [2, 2], 30_000)).toEqual({ intervalMs: 10, tryMs: 1500, tries: 2, capacity: 5 })
+    expect(planFping(5, 3000, [2, 2], 30_000)).toEqual({
+      intervalMs: 10,
+      attemptTimeoutMs: 1500,
+      tries: 2,
+      capacity: 5,
+    })
   })
 
   test('ten thousand hosts in thirty seconds get one packet per millisecond and two attempts each', () => {
-    expect(planFping(10_001, 3000, [2, 2], 29_900)).toEqual({ intervalMs: 1, tryMs: 1500, tries: 2, capacity: 10_001 })
+    expect(planFping(10_001, 3000, [2, 2], 29_900)).toEqual({
+      intervalMs: 1,
+      attemptTimeoutMs: 1500,
+      tries: 2,
+      capacity: 10_001,
+    })
   })
 
   test('a tight plan first raises the rate and then drops attempts', () => {
     expect(planFping(20_000, 3000, [2, 3], 29_900)).toMatchObject({ tries: 3, capacity: 20_000 })
-    expect(planFping(30_000, 3000, [2, 3], 29_900)).toMatchObject({ tries: 2, tryMs: 1500, capacity: 30_000 })
+    expect(planFping(30_000, 3000, [2, 3], 29_900)).toMatchObject({
+      tries: 2,
+      attemptTimeoutMs: 1500,
+      capacity: 30_000,
+    })
   })
 
   test('a plan for too many hosts covers as many as fit', () => {
@@ -23,7 +37,7 @@ describe('the pace of a round', () => {
   test('a deadline just above the timeout shortens the wait and keeps both attempts', () => {
     const plan = planFping(3, 3000, [2, 2], 3000)
     expect(plan).toMatchObject({ tries: 2, capacity: 3 })
-    expect(plan?.tryMs).toBeGreaterThan(1100)
+    expect(plan?.attemptTimeoutMs).toBeGreaterThan(1100)
   })
 
   test('there is no plan for a deadline below half the timeout', () => {
@@ -42,9 +56,11 @@ describe('the pace of a round', () => {
           if (!plan) return
           const tries = plan.tries
           expect(tries).toBeGreaterThanOrEqual(2)
-          expect(plan.capacity * tries * (plan.intervalMs + 0.1) + plan.tryMs * tries).toBeLessThanOrEqual(budgetMs)
-          expect(plan.tryMs * tries).toBeGreaterThanOrEqual(timeoutMs / 2 - 1)
-          expect(plan.tryMs * tries).toBeLessThanOrEqual(timeoutMs + 1)
+          expect(plan.capacity * tries * (plan.intervalMs + 0.1) + plan.attemptTimeoutMs * tries).toBeLessThanOrEqual(
+            budgetMs,
+          )
+          expect(plan.attemptTimeoutMs * tries).toBeGreaterThanOrEqual(timeoutMs / 2 - 1)
+          expect(plan.attemptTimeoutMs * tries).toBeLessThanOrEqual(timeoutMs + 1)
           expect(plan.intervalMs).toBeGreaterThanOrEqual(0.3)
         },
       ),

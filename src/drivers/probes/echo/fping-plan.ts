@@ -3,7 +3,7 @@ export type FpingPlan = {
   /** The delay between two packets. */
   readonly intervalMs: number
   /** The time that each attempt waits for a reply. */
-  readonly tryMs: number
+  readonly attemptTimeoutMs: number
   readonly tries: number
   /** The number of addresses that fit in the round. It is lower than requested if even the fastest rate is too slow. */
   readonly capacity: number
@@ -40,19 +40,22 @@ export function planFping(
   [minTries, maxTries]: readonly [number, number],
   budgetMs: number,
 ): FpingPlan | undefined {
-  const usualMs = Math.min(SLOWEST_INTERVAL_MS, Math.max(DEFAULT_INTERVAL_MS, SEND_WINDOW_MS / Math.max(1, count)))
-  const restMs = budgetMs - PROCESS_OVERHEAD_MS
-  for (const share of TIMEOUT_FRACTIONS) {
+  const preferredIntervalMs = Math.min(
+    SLOWEST_INTERVAL_MS,
+    Math.max(DEFAULT_INTERVAL_MS, SEND_WINDOW_MS / Math.max(1, count)),
+  )
+  const availableMs = budgetMs - PROCESS_OVERHEAD_MS
+  for (const fraction of TIMEOUT_FRACTIONS) {
     for (let tries = maxTries; tries >= minTries; tries -= 1) {
-      const fittingMs = (restMs - timeoutMs * share) / (count * tries) - PACKET_OVERHEAD_MS
-      if (fittingMs < FASTEST_INTERVAL_MS) continue
-      const intervalMs = Math.min(usualMs, fittingMs)
-      const waitMs = Math.min(timeoutMs, restMs - count * tries * (intervalMs + PACKET_OVERHEAD_MS))
-      return { intervalMs, tryMs: waitMs / tries, tries, capacity: count }
+      const maxIntervalMs = (availableMs - timeoutMs * fraction) / (count * tries) - PACKET_OVERHEAD_MS
+      if (maxIntervalMs < FASTEST_INTERVAL_MS) continue
+      const intervalMs = Math.min(preferredIntervalMs, maxIntervalMs)
+      const waitMs = Math.min(timeoutMs, availableMs - count * tries * (intervalMs + PACKET_OVERHEAD_MS))
+      return { intervalMs, attemptTimeoutMs: waitMs / tries, tries, capacity: count }
     }
   }
-  const sendingMs = restMs - timeoutMs / 2
-  const capacity = Math.floor(sendingMs / (FASTEST_INTERVAL_MS + PACKET_OVERHEAD_MS) / minTries)
+  const sendBudgetMs = availableMs - timeoutMs / 2
+  const capacity = Math.floor(sendBudgetMs / (FASTEST_INTERVAL_MS + PACKET_OVERHEAD_MS) / minTries)
   if (capacity < 1) return undefined
-  return { intervalMs: FASTEST_INTERVAL_MS, tryMs: timeoutMs / 2 / minTries, tries: minTries, capacity }
+  return { intervalMs: FASTEST_INTERVAL_MS, attemptTimeoutMs: timeoutMs / 2 / minTries, tries: minTries, capacity }
 }

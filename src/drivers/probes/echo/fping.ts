@@ -2,7 +2,7 @@ import { type ChildOutcome, runChild } from '../../../io/process/run-child.ts'
 import { type FpingPlan, planFping } from './fping-plan.ts'
 import { type EchoReport, inconclusiveReport, isLoopback, LOOPBACK_ADDRESSES } from './report.ts'
 
-export type FpingRound = {
+export type FpingRoundOptions = {
   /**
    * The addresses to ping. The loopback addresses come first, so that they are pinged even if not all addresses fit.
    */
@@ -21,53 +21,64 @@ const INTERVAL_TOO_SHORT_MESSAGE = 'the probe interval is too short to wait for 
  * The second run is skipped if all replied. Only the second run can prove that a host is not responding. Each run is a
  * single process.
  */
-export async function fpingRound(round: FpingRound): Promise<EchoReport | 'missing'> {
+export async function runFpingRound(round: FpingRoundOptions): Promise<EchoReport | 'missing'> {
   const { addresses, timeoutMs, retries, endsMs, signal, env } = round
   const budgetMs = endsMs - performance.now()
   const plan = planFping(addresses.length, timeoutMs, [2, retries + 1], budgetMs)
   if (!plan) return inconclusiveReport(INTERVAL_TOO_SHORT_MESSAGE)
-  const asked = addresses.slice(0, plan.capacity)
-  const leftOut = new Set(addresses.slice(plan.capacity))
+  const targets = addresses.slice(0, plan.capacity)
+  const skippedAddresses = new Set(addresses.slice(plan.capacity))
 
-  const swept = await pingAllOnce({ addresses: asked, plan, budgetMs, signal, env })
-  if (swept === 'missing') return 'missing'
-  if (swept.distrust !== undefined) return { ...swept, waitedMs: 0, leftOut }
-  const pending = asked.filter((address) => !swept.answeredMs.has(address))
-  if (pending.length === 0) return { ...swept, waitedMs: 0, leftOut }
+  const firstRun = await pingAllOnce({ addresses: targets, plan, budgetMs, signal, env })
+  if (firstRun === 'missing') return 'missing'
+  if (firstRun.unreliableReason !== undefined) return { ...firstRun, waitedMs: 0, skippedAddresses }
+  const pending = targets.filter((address) => !firstRun.rttMsByAddress.has(address))
+  if (pending.length === 0) return { ...firstRun, waitedMs: 0, skippedAddresses }
 
   // The loopback addresses are pinged again, because missing replies are trusted only if loopback replies in the same
   // run.
-  const again = [...asked.filter(isLoopback), ...pending.filter((address) => !isLoopback(address))]
-  const lookMs = endsMs - performance.now()
-  const lookPlan = planFping(again.length, timeoutMs - plan.tryMs, [1, plan.tries - 1], lookMs)
-  if (!lookPlan) return { ...swept, distrust: INTERVAL_TOO_SHORT_MESSAGE, waitedMs: 0, leftOut }
-  const fitting = again.slice(0, lookPlan.capacity)
-  const looked = await pingWithRetries({ addresses: fitting, plan: lookPlan, budgetMs: lookMs, signal, env })
-  if (looked === 'missing')
-    return { ...swept, distrust: 'fping was uninstalled during the check', waitedMs: 0, leftOut }
-  const waitedMs = plan.tryMs + lookPlan.tryMs * lookPlan.tries
-  return { ...mergeRuns(swept, looked), waitedMs, leftOut }
+  const retryCandidates = [...targets.filter(isLoopback), ...pending.filter((address) => !isLoopback(address))]
+  const retryBudgetMs = endsMs - performance.now()
+  const retryPlan = planFping(
+    retryCandidates.length,
+    timeoutMs - plan.attemptTimeoutMs,
+    [1, plan.tries - 1],
+    retryBudgetMs,
+  )
+  if (!retryPlan) return { ...firstRun, unreliableReason: INTERVAL_TOO_SHORT_MESSAGE, waitedMs: 0, skippedAddresses }
+  const retryTargets = retryCandidates.slice(0, retryPlan.capacity)
+  const retryRun = await pingWithRetries({
+    addresses: retryTargets,
+    plan: retryPlan,
+    budgetMs: retryBudgetMs,
+    signal,
+    env,
+  })
+  if (retryRun === 'missing')
+    return { ...firstRun, unreliableReason: 'fping was uninstalled during the check', waitedMs: 0, skippedAddresses }
+  const waitedMs = plan.attemptTimeoutMs + retryPlan.attemptTimeoutMs * retryPlan.tries
+  return { ...mergeRuns(firstRun, retryRun), waitedMs, skippedAddresses }
 }
 
-function mergeRuns(swept: FpingRun, looked: FpingRun): FpingRun {
-  const answeredMs = new Map(swept.answeredMs)
-  for (const canary of LOOPBACK_ADDRESSES) answeredMs.delete(canary)
-  for (const [address, ms] of looked.answeredMs) answeredMs.set(address, ms)
-  return { ...looked, answeredMs }
+function mergeRuns(firstRun: FpingRun, retryRun: FpingRun): FpingRun {
+  const rttMsByAddress = new Map(firstRun.rttMsByAddress)
+  for (const loopback of LOOPBACK_ADDRESSES) rttMsByAddress.delete(loopback)
+  for (const [address, ms] of retryRun.rttMsByAddress) rttMsByAddress.set(address, ms)
+  return { ...retryRun, rttMsByAddress }
 }
 
 /** The parsed output of one fping run. */
 type FpingRun = {
   /** The round-trip time in milliseconds of each address that replied. */
-  readonly answeredMs: ReadonlyMap<string, number>
+  readonly rttMsByAddress: ReadonlyMap<string, number>
   readonly unanswered: ReadonlySet<string>
   /** The addresses that fping could not send to, with the system's error message. */
   readonly unsent: ReadonlyMap<string, string>
   /** The reason why missing replies in this run cannot be trusted, or undefined if they can. */
-  readonly distrust: string | undefined
+  readonly unreliableReason: string | undefined
 }
 
-export type FpingCall = {
+export type FpingRunOptions = {
   /** The IP addresses to ping, without duplicates. */
   readonly addresses: readonly string[]
   readonly plan: FpingPlan
@@ -90,11 +101,11 @@ const SEND_ERROR_MARKER = ': error while sending ping: '
  * summary does not distinguish a missing reply from a request that the local system refused to send, so only the
  * replies are used.
  */
-async function pingAllOnce(call: FpingCall): Promise<FpingRun | 'missing'> {
-  const child = await runFping(call, ['-q', '-C', '1', '-p', formatWholeMs(call.plan.tryMs)])
+async function pingAllOnce(options: FpingRunOptions): Promise<FpingRun | 'missing'> {
+  const child = await runFping(options, ['-q', '-C', '1', '-p', formatWholeMs(options.plan.attemptTimeoutMs)])
   if (isNotInstalled(child)) return 'missing'
-  const answeredMs = readSummary(child.stderr)
-  return { answeredMs, unanswered: new Set(), unsent: new Map(), distrust: unreliableReason(child, 0) }
+  const rttMsByAddress = parseFpingSummary(child.stderr)
+  return { rttMsByAddress, unanswered: new Set(), unsent: new Map(), unreliableReason: findUnreliableReason(child, 0) }
 }
 
 /**
@@ -102,32 +113,32 @@ async function pingAllOnce(call: FpingCall): Promise<FpingRun | 'missing'> {
  * every send error, and flushes each line, so the output is usable even if it dies. `-B 1` gives every attempt the same
  * timeout.
  */
-async function pingWithRetries(call: FpingCall): Promise<FpingRun | 'missing'> {
-  const child = await runFping(call, ['-e', '-r', `${call.plan.tries - 1}`, '-B', '1'])
+async function pingWithRetries(options: FpingRunOptions): Promise<FpingRun | 'missing'> {
+  const child = await runFping(options, ['-e', '-r', `${options.plan.tries - 1}`, '-B', '1'])
   if (isNotInstalled(child)) return 'missing'
-  const { answeredMs, unanswered } = readStatusLines(child.stdout)
+  const { rttMsByAddress, unanswered } = parseFpingStatusLines(child.stdout)
   return {
-    answeredMs,
+    rttMsByAddress,
     unanswered,
     unsent: parseSendErrors(child.stderr),
-    distrust: unreliableReason(child, unanswered.size),
+    unreliableReason: findUnreliableReason(child, unanswered.size),
   }
 }
 
 /** Runs fping with the addresses on standard input. It avoids `-f`, which older versions allow only for root. */
 function runFping(
-  { addresses, plan, budgetMs, signal, env }: FpingCall,
+  { addresses, plan, budgetMs, signal, env }: FpingRunOptions,
   args: readonly string[],
 ): Promise<ChildOutcome> {
   // The interval is rounded down, so that the run does not take longer than planned.
   const interval = `${Math.floor(plan.intervalMs * 10) / 10}`
   return runChild({
     command: 'fping',
-    args: [...args, '-t', formatWholeMs(plan.tryMs), '-i', interval],
+    args: [...args, '-t', formatWholeMs(plan.attemptTimeoutMs), '-i', interval],
     stdin: `${addresses.join('\n')}\n`,
     timeoutMs: Math.max(0, budgetMs - KILL_GRACE_MS - REAP_TIMEOUT_MS),
     killGraceMs: KILL_GRACE_MS,
-    reapMs: REAP_TIMEOUT_MS,
+    reapTimeoutMs: REAP_TIMEOUT_MS,
     signal,
     maxOutputBytes: 65_536 + addresses.length * MAX_LINE_BYTES * plan.tries,
     env,
@@ -139,7 +150,7 @@ const formatWholeMs = (ms: number) => `${Math.max(10, Math.floor(ms))}`
 const isNotInstalled = ({ end }: ChildOutcome) => end.kind === 'not-started' && end.code === 'ENOENT'
 
 /** Parses lines of the form `ADDRESS : 0.04` and `ADDRESS : -`, which fping pads to align the colons. */
-export function readSummary(stderr: string): Map<string, number> {
+export function parseFpingSummary(stderr: string): Map<string, number> {
   const answeredMs = new Map<string, number>()
   for (let start = 0; start < stderr.length; ) {
     let end = stderr.indexOf('\n', start)
@@ -155,31 +166,38 @@ export function readSummary(stderr: string): Map<string, number> {
 }
 
 /** Parses lines of the form `ADDRESS is alive (0.04 ms)` and `ADDRESS is unreachable`, and ignores all others. */
-export function readStatusLines(stdout: string): { answeredMs: Map<string, number>; unanswered: Set<string> } {
-  const answeredMs = new Map<string, number>()
+export function parseFpingStatusLines(stdout: string): {
+  rttMsByAddress: Map<string, number>
+  unanswered: Set<string>
+} {
+  const rttMsByAddress = new Map<string, number>()
   const unanswered = new Set<string>()
   for (let start = 0; start < stdout.length; ) {
     let end = stdout.indexOf('\n', start)
     if (end === -1) end = stdout.length
-    const blank = stdout.indexOf(' ', start)
-    if (blank > start && blank < end) {
-      if (stdout.startsWith(ALIVE_MARKER, blank)) {
-        const ms = Number.parseFloat(stdout.slice(blank + ALIVE_MARKER.length + 2, end))
-        answeredMs.set(stdout.slice(start, blank), Number.isFinite(ms) ? ms : 0)
-      } else if (stdout.startsWith(UNREACHABLE_MARKER, blank)) unanswered.add(stdout.slice(start, blank))
+    const spaceIndex = stdout.indexOf(' ', start)
+    if (spaceIndex > start && spaceIndex < end) {
+      if (stdout.startsWith(ALIVE_MARKER, spaceIndex)) {
+        const ms = Number.parseFloat(stdout.slice(spaceIndex + ALIVE_MARKER.length + 2, end))
+        rttMsByAddress.set(stdout.slice(start, spaceIndex), Number.isFinite(ms) ? ms : 0)
+      } else if (stdout.startsWith(UNREACHABLE_MARKER, spaceIndex)) unanswered.add(stdout.slice(start, spaceIndex))
     }
     start = end + 1
   }
-  return { answeredMs, unanswered }
+  return { rttMsByAddress, unanswered }
 }
 
 /** Parses lines of the form `ADDRESS: error while sending ping: REASON`. */
 function parseSendErrors(stderr: string): Map<string, string> {
   const unsent = new Map<string, string>()
-  for (let at = stderr.indexOf(SEND_ERROR_MARKER); at !== -1; at = stderr.indexOf(SEND_ERROR_MARKER, at + 1)) {
-    const end = stderr.indexOf('\n', at)
-    const reason = stderr.slice(at + SEND_ERROR_MARKER.length, end === -1 ? undefined : end)
-    unsent.set(stderr.slice(stderr.lastIndexOf('\n', at) + 1, at), reason)
+  for (
+    let index = stderr.indexOf(SEND_ERROR_MARKER);
+    index !== -1;
+    index = stderr.indexOf(SEND_ERROR_MARKER, index + 1)
+  ) {
+    const end = stderr.indexOf('\n', index)
+    const reason = stderr.slice(index + SEND_ERROR_MARKER.length, end === -1 ? undefined : end)
+    unsent.set(stderr.slice(stderr.lastIndexOf('\n', index) + 1, index), reason)
   }
   return unsent
 }
@@ -188,7 +206,10 @@ function parseSendErrors(stderr: string): Map<string, string> {
  * Returns the reason why a run cannot be trusted, if any. fping exits with 0 if all hosts are alive, 1 if some are
  * unreachable, 2 if some were not found, 3 for invalid arguments, and 4 if a system call failed.
  */
-function unreliableReason({ end, stderr, timedOut, aborted }: ChildOutcome, unanswered: number): string | undefined {
+function findUnreliableReason(
+  { end, stderr, timedOut, aborted }: ChildOutcome,
+  unansweredCount: number,
+): string | undefined {
   if (aborted) return 'the check was cancelled'
   if (timedOut) return 'fping hung and was killed'
   if (end.kind === 'not-started') return end.sentence
@@ -196,7 +217,7 @@ function unreliableReason({ end, stderr, timedOut, aborted }: ChildOutcome, unan
   if (end.kind === 'signalled') return `fping was killed by ${end.signal} during the check`
   if (end.exitCode === 1 || end.exitCode === 2) return undefined
   if (end.exitCode === 0)
-    return unanswered === 0 ? undefined : 'fping reported unreachable hosts but exited with code 0'
+    return unansweredCount === 0 ? undefined : 'fping reported unreachable hosts but exited with code 0'
   const reason = firstLine(stderr)
   return `fping failed with exit code ${end.exitCode}${reason === '' ? '' : `: ${reason}`}`
 }

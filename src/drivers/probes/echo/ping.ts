@@ -1,7 +1,7 @@
 import { runChild } from '../../../io/process/run-child.ts'
 import { requiredConcurrency } from '../socket/round.ts'
 import { firstLine } from './fping.ts'
-import { type EchoReport, isUnreachable } from './report.ts'
+import { type EchoReport, isUnreachableError } from './report.ts'
 
 /** One process per address costs about fifty times as much as fping, which is only acceptable for a small site. */
 export const MAX_PING_TARGETS = 64
@@ -21,27 +21,34 @@ export async function runPings(
   env: Readonly<Record<string, string>> = {},
 ): Promise<EchoReport | 'missing'> {
   const seconds = Math.max(1, Math.ceil(timeoutMs / 1000))
-  const fitting = Math.min(seconds, Math.floor((budgetMs - PROCESS_OVERHEAD_MS) / 1000))
-  const report: PingResults = { answeredMs: new Map(), unanswered: new Set(), unsent: new Map(), missing: false }
-  if (fitting < seconds / 2) {
-    return { ...report, distrust: 'the probe interval is too short for ping; install fping', waitedMs: 0 }
+  const waitSeconds = Math.min(seconds, Math.floor((budgetMs - PROCESS_OVERHEAD_MS) / 1000))
+  const report: PingResults = { rttMsByAddress: new Map(), unanswered: new Set(), unsent: new Map(), missing: false }
+  if (waitSeconds < seconds / 2) {
+    return { ...report, unreliableReason: 'the probe interval is too short for ping; install fping', waitedMs: 0 }
   }
-  const eachMs = fitting * 1000 + PROCESS_OVERHEAD_MS
+  const processTimeoutMs = waitSeconds * 1000 + PROCESS_OVERHEAD_MS
   let next = 0
   const worker = async () => {
     for (let address = addresses[next++]; address !== undefined; address = addresses[next++]) {
-      await pingOne(address, fitting, eachMs, signal, env, report)
+      await pingOne(address, waitSeconds, processTimeoutMs, signal, env, report)
     }
   }
   await Promise.all(
-    Array.from({ length: requiredConcurrency(addresses.length, eachMs, budgetMs, DEFAULT_PING_CONCURRENCY) }, worker),
+    Array.from(
+      { length: requiredConcurrency(addresses.length, processTimeoutMs, budgetMs, DEFAULT_PING_CONCURRENCY) },
+      worker,
+    ),
   )
   if (report.missing) return 'missing'
-  return { ...report, distrust: signal.aborted ? 'the check was cancelled' : undefined, waitedMs: fitting * 1000 }
+  return {
+    ...report,
+    unreliableReason: signal.aborted ? 'the check was cancelled' : undefined,
+    waitedMs: waitSeconds * 1000,
+  }
 }
 
 type PingResults = {
-  readonly answeredMs: Map<string, number>
+  readonly rttMsByAddress: Map<string, number>
   readonly unanswered: Set<string>
   readonly unsent: Map<string, string>
   missing: boolean
@@ -56,7 +63,7 @@ async function pingOne(
   report: PingResults,
 ): Promise<void> {
   const args = ['-n', '-q', '-c', '1', '-w', `${seconds}`, address]
-  const child = await runChild({ command: 'ping', args, timeoutMs, killGraceMs: 50, reapMs: 100, signal, env })
+  const child = await runChild({ command: 'ping', args, timeoutMs, killGraceMs: 50, reapTimeoutMs: 100, signal, env })
   if (child.end.kind === 'not-started') {
     if (child.end.code === 'ENOENT') report.missing = true
     else report.unsent.set(address, child.end.sentence)
@@ -64,12 +71,12 @@ async function pingOne(
   }
   const code = child.end.kind === 'exited' ? child.end.exitCode : undefined
   if (code === 0 && /\b1 (packets )?received\b/.test(child.stdout)) {
-    report.answeredMs.set(address, Number.parseFloat(/= ([\d.]+)\//.exec(child.stdout)?.[1] ?? '0'))
+    report.rttMsByAddress.set(address, Number.parseFloat(/= ([\d.]+)\//.exec(child.stdout)?.[1] ?? '0'))
     return
   }
-  const complaint = firstLine(child.stderr)
-  if (complaint !== '') report.unsent.set(address, complaint)
+  const errorLine = firstLine(child.stderr)
+  if (errorLine !== '') report.unsent.set(address, errorLine)
   // Exit code 1 means no reply, but BusyBox uses it for every failure, so the packet statistics must confirm it.
-  const counted = code === 1 && /\b100% packet loss\b/.test(child.stdout)
-  if (counted || (complaint !== '' && isUnreachable(complaint))) report.unanswered.add(address)
+  const isTotalLoss = code === 1 && /\b100% packet loss\b/.test(child.stdout)
+  if (isTotalLoss || (errorLine !== '' && isUnreachableError(errorLine))) report.unanswered.add(address)
 }

@@ -1,9 +1,9 @@
 import { isIP, isIPv6 } from 'node:net'
-import type { Probe, ProbeAnswer, ProbeTarget } from '../../../ports/probe.ts'
+import type { Probe, ProbeResult, ProbeTarget } from '../../../ports/probe.ts'
 import type { ProbeDeps } from '../deps.ts'
 import type { IcmpSettings } from '../icmp.ts'
 import { createResolver, type LookupResult, type Resolver } from '../resolve.ts'
-import { fpingRound } from './fping.ts'
+import { runFpingRound } from './fping.ts'
 import { MAX_PING_TARGETS, runPings } from './ping.ts'
 import {
   type EchoReport,
@@ -38,36 +38,39 @@ export class IcmpProbe implements Probe<IcmpSettings> {
     targets: readonly ProbeTarget<IcmpSettings>[],
     deadlineMs: number,
     signal: AbortSignal,
-  ): Promise<ProbeAnswer[]> {
+  ): Promise<ProbeResult[]> {
     if (targets.length === 0) return []
     const endsMs = performance.now() + deadlineMs - DEADLINE_MARGIN_MS
-    const { addressOf, unresolved } = await this.#resolveAddresses(targets, deadlineMs * DNS_DEADLINE_FRACTION)
-    const addresses = withLoopbackFirst(new Set(addressOf.values()))
-    const judge = await this.#pingAll(addresses, targets, endsMs, signal)
+    const { addressOf: addressByName, unresolved } = await this.#resolveAddresses(
+      targets,
+      deadlineMs * DNS_DEADLINE_FRACTION,
+    )
+    const addresses = withLoopbackFirst(new Set(addressByName.values()))
+    const getResult = await this.#pingAll(addresses, targets, endsMs, signal)
     // An IP address maps to itself. The results are built in a single pass, because there may be ten thousand.
     return targets.map(({ id, address: name }) => {
-      const address = addressOf.get(name)
-      return address === undefined ? lookupFailureResult(id, unresolved.get(name)) : { id, ...judge(address) }
+      const address = addressByName.get(name)
+      return address === undefined ? toLookupFailureResult(id, unresolved.get(name)) : { id, ...getResult(address) }
     })
   }
 
   async close(): Promise<void> {}
 
   async #resolveAddresses(targets: readonly ProbeTarget[], timeoutMs: number) {
-    const addressOf = new Map<string, string>()
+    const addressByName = new Map<string, string>()
     const unresolved = new Map<string, LookupFailure>()
     const names = new Set<string>()
     for (const { address } of targets) {
       if (isIP(address) === 0) names.add(address)
-      else addressOf.set(address, address)
+      else addressByName.set(address, address)
     }
     const lookups = [...names].map(async (name) => {
       const resolved = await this.#resolve(name, timeoutMs)
-      if (resolved.ok) addressOf.set(name, resolved.address)
+      if (resolved.ok) addressByName.set(name, resolved.address)
       else unresolved.set(name, resolved)
     })
     await Promise.all(lookups)
-    return { addressOf, unresolved }
+    return { addressOf: addressByName, unresolved }
   }
 
   async #pingAll(
@@ -84,17 +87,17 @@ export class IcmpProbe implements Probe<IcmpSettings> {
     }
     const report = this.#fpingGetsNoReplies
       ? 'deaf'
-      : await fpingRound({ addresses, timeoutMs, retries, endsMs, signal, env: this.#env })
-    if (typeof report === 'object' && report.answeredMs.size > 0) return interpretEchoReport(report)
-    const isThere = report !== 'missing'
-    const pinged = await this.#fallBackToPing(isThere, addresses, timeoutMs, endsMs, signal)
-    const pingHears = pinged.answeredMs.size > 0
-    this.#fpingGetsNoReplies = isThere && pingHears
-    return interpretEchoReport(pingHears || typeof report !== 'object' ? pinged : report)
+      : await runFpingRound({ addresses, timeoutMs, retries, endsMs, signal, env: this.#env })
+    if (typeof report === 'object' && report.rttMsByAddress.size > 0) return interpretEchoReport(report)
+    const isFpingInstalled = report !== 'missing'
+    const pingReport = await this.#fallBackToPing(isFpingInstalled, addresses, timeoutMs, endsMs, signal)
+    const pingGotReplies = pingReport.rttMsByAddress.size > 0
+    this.#fpingGetsNoReplies = isFpingInstalled && pingGotReplies
+    return interpretEchoReport(pingGotReplies || typeof report !== 'object' ? pingReport : report)
   }
 
   async #fallBackToPing(
-    fpingIsThere: boolean,
+    isFpingInstalled: boolean,
     addresses: readonly string[],
     timeoutMs: number,
     endsMs: number,
@@ -102,14 +105,14 @@ export class IcmpProbe implements Probe<IcmpSettings> {
   ): Promise<EchoReport> {
     if (addresses.filter((address) => !isLoopback(address)).length > MAX_PING_TARGETS) {
       return inconclusiveReport(
-        fpingIsThere
+        isFpingInstalled
           ? FPING_NO_REPLIES_MESSAGE
           : `fping is not installed; install it to ping more than ${MAX_PING_TARGETS} targets`,
       )
     }
     const report = await runPings(addresses, timeoutMs, endsMs - performance.now(), signal, this.#env)
     if (report !== 'missing') return report
-    return inconclusiveReport(fpingIsThere ? FPING_NO_REPLIES_MESSAGE : 'neither fping nor ping is installed')
+    return inconclusiveReport(isFpingInstalled ? FPING_NO_REPLIES_MESSAGE : 'neither fping nor ping is installed')
   }
 }
 
@@ -121,21 +124,21 @@ const FPING_NO_REPLIES_MESSAGE = 'fping receives no replies; grant it the NET_RA
  * IPv6 targets, because not every host has it.
  */
 function withLoopbackFirst(addresses: Set<string>): string[] {
-  const [four, six] = LOOPBACK_ADDRESSES
-  const canaries: string[] = [four]
+  const [ipv4Loopback, ipv6Loopback] = LOOPBACK_ADDRESSES
+  const loopbacks: string[] = [ipv4Loopback]
   for (const address of addresses) {
     if (!isIPv6(address)) continue
-    canaries.push(six)
+    loopbacks.push(ipv6Loopback)
     break
   }
-  for (const canary of canaries) addresses.delete(canary)
-  return [...canaries, ...addresses]
+  for (const loopback of loopbacks) addresses.delete(loopback)
+  return [...loopbacks, ...addresses]
 }
 
 type LookupFailure = Extract<LookupResult, { ok: false }>
 
-function lookupFailureResult(id: string, why: LookupFailure | undefined): ProbeAnswer {
-  const detail = why?.sentence ?? 'could not resolve the hostname'
-  const noSuchName = why?.noSuchName === true ? { noSuchName: true } : {}
+function toLookupFailureResult(id: string, failure: LookupFailure | undefined): ProbeResult {
+  const detail = failure?.sentence ?? 'could not resolve the hostname'
+  const noSuchName = failure?.noSuchName === true ? { noSuchName: true } : {}
   return { id, says: 'probe-broken', proves: 'none', durationMs: 0, detail, ...noSuchName }
 }

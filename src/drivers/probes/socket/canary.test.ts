@@ -1,10 +1,10 @@
 import { describe, expect, test } from 'vitest'
-import type { Probe, ProbeAnswer } from '../../../ports/probe.ts'
-import { type Canary, loopbackCanary, withCanary } from './canary.ts'
+import type { Probe, ProbeResult } from '../../../ports/probe.ts'
+import { type Canary, createLoopbackCanary, withCanary } from './canary.ts'
 
 const never = new AbortController().signal
 
-const says = (answer: ProbeAnswer['says']): Probe => ({
+const says = (answer: ProbeResult['says']): Probe => ({
   kind: 'x',
   round: async (targets) =>
     targets.map(({ id }) => ({ id, says: answer, proves: 'none', durationMs: 1, detail: 'as it was' })),
@@ -16,18 +16,18 @@ const targets = [{ id: 'a', address: '127.0.0.1', settings: {} }]
 
 describe('the loopback self-test', () => {
   test('the self-test succeeds repeatedly', async () => {
-    const own = loopbackCanary()
+    const own = createLoopbackCanary()
     expect(await own.ask(5000, never)).toBeUndefined()
     expect(await own.ask(5000, never)).toBeUndefined()
     await own.close()
   })
 
   test('the self-test can be closed without ever being run', async () => {
-    await loopbackCanary().close()
+    await createLoopbackCanary().close()
   })
 
   test('an aborted self-test reports the abort', async () => {
-    const own = loopbackCanary()
+    const own = createLoopbackCanary()
     expect(await own.ask(5000, AbortSignal.abort())).toBe('the check was cancelled')
     await own.close()
   })

@@ -1,7 +1,7 @@
 import type { AddressInfo } from 'node:net'
 import { createServer, type Server } from 'node:net'
-import type { Probe, ProbeAnswer } from '../../../ports/probe.ts'
-import { exchange } from './exchange.ts'
+import type { Probe, ProbeResult } from '../../../ports/probe.ts'
+import { runSocketExchange } from './exchange.ts'
 
 /** A self-test target that always responds unless there is a local problem. */
 export interface Canary {
@@ -18,25 +18,25 @@ const SELF_TEST_TIMEOUT_MS = 5_000
  * The self-test for connection-based probes. On first use it opens a loopback listener that sends one byte on each
  * connection. The test therefore takes the same path as a probe: socket, connect, event loop and read.
  */
-export const loopbackCanary: CanaryFactory = () => {
-  let opening: Promise<Server> | undefined
+export const createLoopbackCanary: CanaryFactory = () => {
+  let serverPromise: Promise<Server> | undefined
   return {
     async ask(timeoutMs, signal) {
-      opening ??= listen()
+      serverPromise ??= listen()
       let server: Server
       try {
-        server = await opening
+        server = await serverPromise
       } catch (error) {
-        opening = undefined
+        serverPromise = undefined
         return `could not listen on loopback (${(error as NodeJS.ErrnoException).code ?? 'UNKNOWN'})`
       }
       const { port } = server.address() as AddressInfo
       const read = () => ({ ok: true, detail: 'greeted' })
-      const answer = await exchange({ address: '127.0.0.1', port, timeoutMs, signal, read })
-      return answer.proves === 'userland' ? undefined : answer.detail
+      const result = await runSocketExchange({ address: '127.0.0.1', port, timeoutMs, signal, read })
+      return result.proves === 'userland' ? undefined : result.detail
     },
     async close() {
-      const server = await opening?.catch(() => undefined)
+      const server = await serverPromise?.catch(() => undefined)
       if (server) await new Promise((done) => server.close(done))
     },
   }
@@ -63,11 +63,11 @@ export function withCanary<Settings>(probe: Probe<Settings>, canary: Canary): Pr
     kind: probe.kind,
     async round(targets, deadlineMs, signal) {
       if (targets.length === 0) return []
-      const [trouble, answers] = await Promise.all([
+      const [selfTestError, results] = await Promise.all([
         canary.ask(Math.min(SELF_TEST_TIMEOUT_MS, deadlineMs), signal),
         probe.round(targets, deadlineMs, signal),
       ])
-      return trouble === undefined ? answers : answers.map((answer) => markInconclusive(answer, trouble))
+      return selfTestError === undefined ? results : results.map((result) => markInconclusive(result, selfTestError))
     },
     async close() {
       await Promise.all([probe.close(), canary.close()])
@@ -75,8 +75,8 @@ export function withCanary<Settings>(probe: Probe<Settings>, canary: Canary): Pr
   }
 }
 
-function markInconclusive(answer: ProbeAnswer, trouble: string): ProbeAnswer {
-  if (answer.says !== 'silence') return answer
-  const detail = `the watchdog's own connection test failed, so the result is unknown: ${trouble}`
-  return { ...answer, says: 'probe-broken', proves: 'none', detail }
+function markInconclusive(result: ProbeResult, selfTestError: string): ProbeResult {
+  if (result.says !== 'silence') return result
+  const detail = `the watchdog's own connection test failed, so the result is unknown: ${selfTestError}`
+  return { ...result, says: 'probe-broken', proves: 'none', detail }
 }

@@ -2,10 +2,10 @@ import { connect as connectTcp, type Socket } from 'node:net'
 import type { connect as connectTls, TLSSocket } from 'node:tls'
 import { formatDuration } from '../../../config/values.ts'
 import type { Pin } from '../../../io/tls/pinning.ts'
-import type { ProbeAnswer } from '../../../ports/probe.ts'
-import { quoteBytes, type ResponseCheck } from './reading.ts'
+import type { ProbeResult } from '../../../ports/probe.ts'
+import { quoteBytes, type ResponseCheck } from './response-checks.ts'
 
-export type SocketResult = Omit<ProbeAnswer, 'id'>
+export type SocketResult = Omit<ProbeResult, 'id'>
 
 export type ExchangeRequest = {
   /** An IP address. The caller resolves names first. */
@@ -40,12 +40,12 @@ const UNREACHABLE_CODES = new Set(['EHOSTUNREACH', 'ENETUNREACH', 'EHOSTDOWN', '
  * - If there is no reply or the target is unreachable, the host is not responding.
  * - If the attempt fails locally (EMFILE, EADDRNOTAVAIL, ENOBUFS, EACCES, ...), the probe is broken.
  */
-export function exchange(request: ExchangeRequest): Promise<SocketResult> {
+export function runSocketExchange(request: ExchangeRequest): Promise<SocketResult> {
   const startedMs = performance.now()
   return new Promise((resolve) => {
     const socket = openSocket(request)
-    const running = new RunningExchange(request, socket, (answer) => {
-      resolve({ ...answer, durationMs: performance.now() - startedMs })
+    const running = new RunningExchange(request, socket, (outcome) => {
+      resolve({ ...outcome, durationMs: performance.now() - startedMs })
     })
     running.listen()
   })
@@ -69,7 +69,7 @@ type ExchangeOutcome = Omit<SocketResult, 'durationMs'>
 class RunningExchange {
   readonly #request: ExchangeRequest
   readonly #socket: Socket | TLSSocket
-  readonly #onDone: (answer: ExchangeOutcome) => void
+  readonly #onDone: (outcome: ExchangeOutcome) => void
   readonly #timer: NodeJS.Timeout
   readonly #onAbort = () => this.#end({ says: 'probe-broken', proves: 'none', detail: 'the check was cancelled' })
   #isConnected = false
@@ -77,10 +77,10 @@ class RunningExchange {
   #done = false
   #receivedBytes: Buffer | undefined
 
-  constructor(request: ExchangeRequest, socket: Socket | TLSSocket, conclude: (answer: ExchangeOutcome) => void) {
+  constructor(request: ExchangeRequest, socket: Socket | TLSSocket, onDone: (outcome: ExchangeOutcome) => void) {
     this.#request = request
     this.#socket = socket
-    this.#onDone = conclude
+    this.#onDone = onDone
     // If the event loop was blocked, replies may be waiting unread in the kernel. They are read before the timeout is
     // reported.
     this.#timer = setTimeout(() => setImmediate(() => this.#onTimeout()), request.timeoutMs)
@@ -127,8 +127,8 @@ class RunningExchange {
   #onError(error: NodeJS.ErrnoException): void {
     const code = error.code ?? 'UNKNOWN'
     if (this.#isConnected) {
-      const during = this.#request.tls && !this.#isTlsEstablished ? 'the TLS handshake' : 'the connection'
-      this.#reportKernelAlive(`it accepted the connection, then ${during} failed (${code})`)
+      const phase = this.#request.tls && !this.#isTlsEstablished ? 'the TLS handshake' : 'the connection'
+      this.#reportKernelAlive(`it accepted the connection, then ${phase} failed (${code})`)
     } else if (code === 'ECONNREFUSED') this.#reportKernelAlive('connection refused')
     else if (code === 'ECONNRESET') this.#reportKernelAlive('connection reset')
     else if (UNREACHABLE_CODES.has(code))
@@ -146,17 +146,18 @@ class RunningExchange {
   }
 
   #onTimeout(): void {
-    const after = formatDuration(Math.round(this.#request.timeoutMs))
-    if (!this.#isConnected) this.#end({ says: 'silence', proves: 'none', detail: `no answer in ${after}` })
-    else if (this.#receivedBytes) this.#reportKernelAlive(`it sent only ${quoteBytes(this.#receivedBytes)} in ${after}`)
-    else this.#reportKernelAlive(`it accepted the connection but sent nothing in ${after}`)
+    const timeoutText = formatDuration(Math.round(this.#request.timeoutMs))
+    if (!this.#isConnected) this.#end({ says: 'silence', proves: 'none', detail: `no answer in ${timeoutText}` })
+    else if (this.#receivedBytes)
+      this.#reportKernelAlive(`it sent only ${quoteBytes(this.#receivedBytes)} in ${timeoutText}`)
+    else this.#reportKernelAlive(`it accepted the connection but sent nothing in ${timeoutText}`)
   }
 
   #reportKernelAlive(detail: string): void {
     this.#end({ says: 'life', proves: 'kernel', detail })
   }
 
-  #end(answer: ExchangeOutcome): void {
+  #end(outcome: ExchangeOutcome): void {
     if (this.#done) return
     this.#done = true
     clearTimeout(this.#timer)
@@ -165,6 +166,6 @@ class RunningExchange {
     // The result is final, so later errors are ignored.
     this.#socket.on('error', () => {})
     this.#socket.destroy()
-    this.#onDone(answer)
+    this.#onDone(outcome)
   }
 }

@@ -1,5 +1,5 @@
 import { isIP } from 'node:net'
-import type { ProbeAnswer, ProbeTarget } from '../../../ports/probe.ts'
+import type { ProbeResult, ProbeTarget } from '../../../ports/probe.ts'
 import type { Resolver } from '../resolve.ts'
 import type { SocketResult } from './exchange.ts'
 
@@ -19,17 +19,17 @@ const DEFAULT_CONCURRENCY = 32
 const DEADLINE_MARGIN_MS = 100
 
 /**
- * Returns the concurrency needed to probe `count` targets within `leftMs`, even if each one takes its full `timeoutMs`.
- * The result is at least `usually`, unless there are fewer targets.
+ * Returns the concurrency needed to probe `count` targets within `remainingMs`, even if each one takes its full `timeoutMs`.
+ * The result is at least `minConcurrency`, unless there are fewer targets.
  */
 export function requiredConcurrency(
   count: number,
   timeoutMs: number,
-  leftMs: number,
-  usually = DEFAULT_CONCURRENCY,
+  remainingMs: number,
+  minConcurrency = DEFAULT_CONCURRENCY,
 ): number {
-  const waves = Math.max(1, Math.floor(leftMs / timeoutMs))
-  return Math.min(count, Math.max(usually, Math.ceil(count / waves)))
+  const waves = Math.max(1, Math.floor(remainingMs / timeoutMs))
+  return Math.min(count, Math.max(minConcurrency, Math.ceil(count / waves)))
 }
 
 /**
@@ -42,79 +42,80 @@ export async function probeAllTargets<Settings extends { readonly timeout: numbe
   deadlineMs: number,
   signal: AbortSignal,
   resolve: Resolver,
-  ask: ProbeFunction<Settings>,
-): Promise<ProbeAnswer[]> {
-  const endsMs = performance.now() + deadlineMs - DEADLINE_MARGIN_MS
-  const longestMs = targets.reduce((longest, { settings }) => Math.max(longest, settings.timeout), 1)
-  const answers: ProbeAnswer[] = []
+  probeTarget: ProbeFunction<Settings>,
+): Promise<ProbeResult[]> {
+  const roundEndMs = performance.now() + deadlineMs - DEADLINE_MARGIN_MS
+  const maxTimeoutMs = targets.reduce((longest, { settings }) => Math.max(longest, settings.timeout), 1)
+  const results: ProbeResult[] = []
   const workers: Promise<void>[] = []
   let next = 0
   const worker = async () => {
     for (let target = targets[next++]; target !== undefined; target = targets[next++]) {
-      answers.push({ id: target.id, ...(await probeOne(target, endsMs, signal, resolve, ask)) })
+      results.push({ id: target.id, ...(await probeOne(target, roundEndMs, signal, resolve, probeTarget)) })
     }
   }
-  const widenTo = (count: number) => {
+  const growPoolTo = (count: number) => {
     while (workers.length < count) workers.push(worker())
   }
 
-  const lookEveryMs = longestMs / 4
-  let before = 0
-  const widen = () => {
-    const left = targets.length - Math.min(next, targets.length)
-    const leftMs = endsMs - performance.now()
-    const asked = targets.length - left - before
-    before += asked
-    const paceMs = asked === 0 ? Number.POSITIVE_INFINITY : (left / asked) * lookEveryMs
+  const checkIntervalMs = maxTimeoutMs / 4
+  let previousStartedCount = 0
+  const growPoolIfBehind = () => {
+    const remainingCount = targets.length - Math.min(next, targets.length)
+    const remainingMs = roundEndMs - performance.now()
+    const newlyStartedCount = targets.length - remainingCount - previousStartedCount
+    previousStartedCount += newlyStartedCount
+    const projectedMs =
+      newlyStartedCount === 0 ? Number.POSITIVE_INFINITY : (remainingCount / newlyStartedCount) * checkIntervalMs
     // At the current pace, less than one full timeout may be left when the last target is started. In that case, more
     // workers are added.
-    if (left > 0 && paceMs > leftMs - longestMs)
-      widenTo(workers.length + requiredConcurrency(left, longestMs, leftMs, 0))
+    if (remainingCount > 0 && projectedMs > remainingMs - maxTimeoutMs)
+      growPoolTo(workers.length + requiredConcurrency(remainingCount, maxTimeoutMs, remainingMs, 0))
   }
   // If the deadline allows for two full timeouts, the round starts slowly and measures its progress. Otherwise all
   // targets are probed at once.
-  widenTo(
-    deadlineMs - DEADLINE_MARGIN_MS < 2 * longestMs ? targets.length : Math.min(targets.length, DEFAULT_CONCURRENCY),
+  growPoolTo(
+    deadlineMs - DEADLINE_MARGIN_MS < 2 * maxTimeoutMs ? targets.length : Math.min(targets.length, DEFAULT_CONCURRENCY),
   )
-  const timer = setInterval(widen, lookEveryMs)
+  const timer = setInterval(growPoolIfBehind, checkIntervalMs)
   try {
     // The loop repeats if more workers were started in the meantime.
-    while (answers.length < targets.length) await Promise.all(workers)
+    while (results.length < targets.length) await Promise.all(workers)
   } finally {
     clearInterval(timer)
   }
-  return answers
+  return results
 }
 
 async function probeOne<Settings extends { readonly timeout: number }>(
   target: ProbeTarget<Settings>,
-  endsMs: number,
+  roundEndMs: number,
   signal: AbortSignal,
   resolve: Resolver,
-  ask: ProbeFunction<Settings>,
+  probeTarget: ProbeFunction<Settings>,
 ): Promise<SocketResult> {
   const startedMs = performance.now()
-  const giveUpMs = Math.min(startedMs + target.settings.timeout, endsMs)
-  const broken = (detail: string): SocketResult => ({
+  const probeDeadlineMs = Math.min(startedMs + target.settings.timeout, roundEndMs)
+  const brokenResult = (detail: string): SocketResult => ({
     says: 'probe-broken',
     proves: 'none',
     durationMs: performance.now() - startedMs,
     detail,
   })
-  if (signal.aborted) return broken('the check was cancelled')
+  if (signal.aborted) return brokenResult('the check was cancelled')
   let address = target.address
   if (isIP(address) === 0) {
-    const resolved = await resolve(address, Math.max(0, giveUpMs - startedMs))
+    const resolved = await resolve(address, Math.max(0, probeDeadlineMs - startedMs))
     if (!resolved.ok)
-      return { ...broken(resolved.sentence), ...(resolved.noSuchName === true ? { noSuchName: true } : {}) }
+      return { ...brokenResult(resolved.sentence), ...(resolved.noSuchName === true ? { noSuchName: true } : {}) }
     address = resolved.address
   }
-  const timeoutMs = giveUpMs - performance.now()
-  if (timeoutMs <= 0) return broken('the probe interval ended before this probe could run')
-  const answer = await ask(target, address, timeoutMs, signal)
+  const timeoutMs = probeDeadlineMs - performance.now()
+  if (timeoutMs <= 0) return brokenResult('the probe interval ended before this probe could run')
+  const result = await probeTarget(target, address, timeoutMs, signal)
   // A missing reply proves nothing if the host was given less than half of its timeout.
-  const fair = timeoutMs >= target.settings.timeout / 2
-  return answer.says === 'silence' && !fair
-    ? broken(`not enough time was left in the probe interval (${answer.detail})`)
-    : answer
+  const hadEnoughTime = timeoutMs >= target.settings.timeout / 2
+  return result.says === 'silence' && !hadEnoughTime
+    ? brokenResult(`not enough time was left in the probe interval (${result.detail})`)
+    : result
 }

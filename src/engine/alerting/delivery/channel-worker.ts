@@ -1,21 +1,26 @@
 import { setImmediate } from 'node:timers/promises'
 import type { Delivery } from '../../../core/alert-catalog/types.ts'
-import { MAX_WAIT_MS } from '../../../core/alerts/delivery/outcome.ts'
-import { fullBucket, type TokenBucket, takeToken, untilNextTokenMs } from '../../../core/alerts/delivery/rate.ts'
+import { MAX_DELIVERY_WAIT_MS } from '../../../core/alerts/delivery/outcome.ts'
+import {
+  createFullBucket,
+  msUntilNextToken,
+  type TokenBucket,
+  takeToken,
+} from '../../../core/alerts/delivery/rate-limit.ts'
 import type { ChannelPolicy } from '../../../core/alerts/policy.ts'
-import { durationText } from '../../../core/phrase.ts'
+import { formatDurationText } from '../../../core/format.ts'
 import type { Clock } from '../../../ports/clock.ts'
 import type { Notifier, ReadBackResult, SendOutcome, SendRequest } from '../../../ports/notifier.ts'
-import { STORE_RETRY_MS } from '../ledger.ts'
-import type { AlertObservation } from '../parts.ts'
+import type { AlertObservation } from '../deps.ts'
 import { type ChannelHealth, parseStoredHealth } from '../proof/channel-health.ts'
 import { Sleeper } from '../sleeper.ts'
+import { STORE_RETRY_MS } from '../transaction-runner.ts'
 import type { DirectJob, DirectSender } from './direct.ts'
 import { Outbox } from './outbox.ts'
 import type { OtherDeliveryPaths, OutgoingMessage } from './prepare.ts'
-import { AlertResender, type AlertResenderParts } from './repeater.ts'
+import { AlertResender, type AlertResenderDeps } from './resender.ts'
 
-export type WorkerParts = AlertResenderParts & {
+export type ChannelWorkerDeps = AlertResenderDeps & {
   readonly elsewhere: OtherDeliveryPaths
   readonly onOutcome: (channel: ChannelPolicy, outcome: SendOutcome) => void
   readonly observe: (observation: AlertObservation) => void
@@ -32,7 +37,7 @@ const MAX_JOBS = 200
 
 /** Sends the queued messages of one channel, one at a time. A slow or failing channel never delays another. */
 export class ChannelWorker {
-  readonly #parts: WorkerParts
+  readonly #deps: ChannelWorkerDeps
   readonly #outbox: Outbox
   readonly #resender: AlertResender
   readonly #sleeper: Sleeper
@@ -52,19 +57,19 @@ export class ChannelWorker {
   #deliveredCount = 0
   readonly #failures = new Map<string, number>()
 
-  constructor(channel: ChannelPolicy, notifier: Notifier, parts: WorkerParts) {
-    this.#parts = parts
+  constructor(channel: ChannelPolicy, notifier: Notifier, deps: ChannelWorkerDeps) {
+    this.#deps = deps
     this.#channel = channel
     this.#notifier = notifier
-    this.#sleeper = new Sleeper(parts.clock)
-    this.#tokenBucket = fullBucket(channel.rate, this.#nowMs())
+    this.#sleeper = new Sleeper(deps.clock)
+    this.#tokenBucket = createFullBucket(channel.rate, this.#nowMs())
     this.#outbox = new Outbox(channel.name, {
-      ...parts,
+      ...deps,
       onInternalError: (error, sentence) => this.#reportInternalError(error, sentence),
     })
     this.#resender = new AlertResender(
       channel.name,
-      parts,
+      deps,
       () => this.#notifier,
       () => this.#tryNow(),
     )
@@ -87,9 +92,9 @@ export class ChannelWorker {
   }
 
   /** Starts the worker. `kept` is the channel health that the previous process stored. */
-  start(kept: unknown): void {
-    const wallMs = this.#parts.ledger.nowMs()
-    const health = parseStoredHealth(kept, wallMs, MAX_WAIT_MS)
+  start(storedHealth: unknown): void {
+    const wallMs = this.#deps.ledger.nowMs()
+    const health = parseStoredHealth(storedHealth, wallMs, MAX_DELIVERY_WAIT_MS)
     this.#outbox.begin(health)
     this.#pausedUntilMs = this.#nowMs() + Math.max(0, (health.pausedUntilMs ?? wallMs) - wallMs)
     this.#pauseRequestedByService = health.pausedUntilMs !== undefined
@@ -129,12 +134,12 @@ export class ChannelWorker {
   async stop(signal: AbortSignal): Promise<void> {
     this.#closed = true
     this.#sleeper.wake()
-    const giveUp = () => this.#stopping.abort()
-    if (signal.aborted) giveUp()
-    else signal.addEventListener('abort', giveUp, { once: true })
+    const abort = () => this.#stopping.abort()
+    if (signal.aborted) abort()
+    else signal.addEventListener('abort', abort, { once: true })
     await this.#running
     await this.#resender.stop()
-    signal.removeEventListener('abort', giveUp)
+    signal.removeEventListener('abort', abort)
     this.#outbox.release()
     for (const job of this.#jobs) job.cancel()
     this.#jobs = []
@@ -142,7 +147,7 @@ export class ChannelWorker {
 
   #tryNow(): void {
     this.#pausedUntilMs = Number.NEGATIVE_INFINITY
-    this.#outbox.makeNextDue()
+    this.#outbox.expediteNextDelivery()
     this.#sleeper.wake()
   }
 
@@ -162,10 +167,10 @@ export class ChannelWorker {
     const job = this.#jobs.find(({ notBeforeMs }) => notBeforeMs <= nowMs)
     const pauseMs = this.#pausedUntilMs - nowMs
     if (job === undefined && pauseMs > 0) return Math.min(pauseMs, this.#nextJobDelayMs(nowMs))
-    const freeMs = this.#rateLimitDelayMs()
-    if (freeMs > 0) return freeMs
+    const rateLimitDelayMs = this.#rateLimitDelayMs()
+    if (rateLimitDelayMs > 0) return rateLimitDelayMs
     if (job === undefined) return Math.min(await this.#deliver(), this.#nextJobDelayMs(this.#nowMs()))
-    this.#jobs = this.#jobs.filter((each) => each !== job)
+    this.#jobs = this.#jobs.filter((queuedJob) => queuedJob !== job)
     await this.#runJob(job)
     return 0
   }
@@ -180,26 +185,28 @@ export class ChannelWorker {
   }
 
   async #deliver(): Promise<number> {
-    const taken = await this.#outbox.take()
-    if (taken === 'unwritable') return STORE_RETRY_MS
-    if (taken === 'internal-error') return ERROR_PAUSE_MS
-    switch (taken.kind) {
+    const prepared = await this.#outbox.take()
+    if (prepared === 'unwritable') return STORE_RETRY_MS
+    if (prepared === 'internal-error') return ERROR_PAUSE_MS
+    switch (prepared.kind) {
       case 'idle':
-        return taken.dueMs === undefined ? MAX_IDLE_SLEEP_MS : Math.max(1, taken.dueMs - this.#parts.ledger.nowMs())
+        return prepared.dueMs === undefined
+          ? MAX_IDLE_SLEEP_MS
+          : Math.max(1, prepared.dueMs - this.#deps.ledger.nowMs())
       case 'again':
         return 0
       case 'ask':
-        await this.#parts.elsewhere.relay.ask(taken.keys)
+        await this.#deps.elsewhere.relay.ask(prepared.keys)
         return 0
       case 'send':
-        if (this.#closed) this.#outbox.requeue(taken.delivery, taken.sent, taken.delivery.progress)
-        else await this.#send(taken.delivery, taken.sent)
+        if (this.#closed) this.#outbox.requeue(prepared.delivery, prepared.sent, prepared.delivery.progress)
+        else await this.#send(prepared.delivery, prepared.sent)
         return 0
     }
   }
 
-  async #send(delivery: Delivery, sent: OutgoingMessage): Promise<void> {
-    const { message, edit, update } = sent
+  async #send(delivery: Delivery, outgoing: OutgoingMessage): Promise<void> {
+    const { message, edit, update } = outgoing
     const { plain, progress } = delivery
     this.#resender.beforeSend(message.alerts)
     const outcome = await this.#call({
@@ -210,15 +217,16 @@ export class ChannelWorker {
       ...(update === true ? { update } : {}),
     })
     if (!outcome.ok && this.#stopping.signal.aborted) {
-      return this.#outbox.requeue(delivery, sent, outcome.progress ?? progress)
+      return this.#outbox.requeue(delivery, outgoing, outcome.progress ?? progress)
     }
     if (outcome.ok) this.#resender.afterDelivery(message.alerts)
     for (;;) {
-      const goOn = !this.#closed && this.#jobs.length === 0 && this.#rateLimitDelayMs() === 0
-      const settled = await this.#outbox.recordAttempt(delivery, sent, outcome, goOn)
-      if (settled !== undefined) {
-        this.#pausedUntilMs = settled.pauseMs > 0 ? this.#nowMs() + settled.pauseMs : Number.NEGATIVE_INFINITY
-        this.#pauseRequestedByService = settled.asked
+      const shouldPrefetch = !this.#closed && this.#jobs.length === 0 && this.#rateLimitDelayMs() === 0
+      const attemptResult = await this.#outbox.recordAttempt(delivery, outgoing, outcome, shouldPrefetch)
+      if (attemptResult !== undefined) {
+        this.#pausedUntilMs =
+          attemptResult.pauseMs > 0 ? this.#nowMs() + attemptResult.pauseMs : Number.NEGATIVE_INFINITY
+        this.#pauseRequestedByService = attemptResult.asked
         return
       }
       // The result of the delivery attempt could not be stored. No other message is sent until storing it succeeds.
@@ -229,7 +237,7 @@ export class ChannelWorker {
   }
 
   #directSender(): DirectSender {
-    const { clock } = this.#parts
+    const { clock } = this.#deps
     const notifier = this.#notifier
     return {
       send: (request) => this.#call(request),
@@ -244,34 +252,34 @@ export class ChannelWorker {
     const nowMs = this.#nowMs()
     this.#tokenBucket = takeToken(this.#tokenBucket, this.#channel.rate, nowMs)
     this.#lastAttemptMs = nowMs
-    const call = callNotifier(this.#notifier, request, this.#parts.clock, this.#stopping.signal)
+    const call = callNotifier(this.#notifier, request, this.#deps.clock, this.#stopping.signal)
     this.#callInFlight = call
     const outcome = await call
     if (outcome.ok) this.#deliveredCount += 1
     else this.#failures.set(outcome.code, (this.#failures.get(outcome.code) ?? 0) + 1)
-    this.#parts.onOutcome(this.#channel, outcome)
+    this.#deps.onOutcome(this.#channel, outcome)
     return outcome
   }
 
   #reportInternalError(error: unknown, sentence: string): void {
-    const words = error instanceof Error ? (error.stack ?? error.message) : String(error)
-    this.#parts.log('error', `Internal error in alert processing (${this.#channel.name}): ${words}`)
-    this.#parts.observe({ code: 'alert-path-mistake', channel: this.#channel.name, sentence })
+    const details = error instanceof Error ? (error.stack ?? error.message) : String(error)
+    this.#deps.log('error', `Internal error in alert processing (${this.#channel.name}): ${details}`)
+    this.#deps.observe({ code: 'alert-path-mistake', channel: this.#channel.name, sentence })
   }
 
   #rateLimitDelayMs(): number {
-    return untilNextTokenMs(this.#tokenBucket, this.#channel.rate, this.#nowMs())
+    return msUntilNextToken(this.#tokenBucket, this.#channel.rate, this.#nowMs())
   }
 
   #nextJobDelayMs(nowMs: number): number {
     return this.#jobs.reduce(
-      (least, { notBeforeMs }) => Math.min(least, Math.max(1, notBeforeMs - nowMs)),
+      (minDelayMs, { notBeforeMs }) => Math.min(minDelayMs, Math.max(1, notBeforeMs - nowMs)),
       MAX_IDLE_SLEEP_MS,
     )
   }
 
   #nowMs(): number {
-    return this.#parts.clock.now().monoMs
+    return this.#deps.clock.now().monoMs
   }
 }
 
@@ -290,60 +298,66 @@ export async function callNotifier(
   notifier: Notifier,
   request: SendRequest,
   clock: Clock,
-  stop: AbortSignal,
+  stopSignal: AbortSignal,
 ): Promise<SendOutcome> {
-  const outcome = await callWithDeadline(clock, stop, (signal) => notifier.send(request, signal))
+  const outcome = await callWithDeadline(clock, stopSignal, (signal) => notifier.send(request, signal))
   if (outcome === 'stopped') return uncertainFailure('aborted', 'Sending was cancelled: the watchdog is stopping.')
-  if (outcome === 'overdue') return uncertainFailure('timeout', `No reply within ${durationText(CALL_TIMEOUT_MS)}.`)
+  if (outcome === 'overdue')
+    return uncertainFailure('timeout', `No reply within ${formatDurationText(CALL_TIMEOUT_MS)}.`)
   if ('failed' in outcome) return uncertainFailure('agent-failed', `The integration failed: ${outcome.failed}`)
   // A notifier reports a timeout as an abort, so the error code is corrected here.
   if (!outcome.ok && outcome.code === 'aborted') {
-    return stop.aborted
+    return stopSignal.aborted
       ? outcome
-      : { ...outcome, code: 'timeout', sentence: `No reply within ${durationText(CALL_TIMEOUT_MS)}.` }
+      : { ...outcome, code: 'timeout', sentence: `No reply within ${formatDurationText(CALL_TIMEOUT_MS)}.` }
   }
   return outcome
 }
 
-async function callReadBack(notifier: Notifier, ref: string, clock: Clock, stop: AbortSignal): Promise<ReadBackResult> {
-  const found = await callWithDeadline(clock, stop, async (signal): Promise<ReadBackResult> => {
+async function callReadBack(
+  notifier: Notifier,
+  ref: string,
+  clock: Clock,
+  stopSignal: AbortSignal,
+): Promise<ReadBackResult> {
+  const result = await callWithDeadline(clock, stopSignal, async (signal): Promise<ReadBackResult> => {
     return (await notifier.readBack?.(ref, signal)) ?? { ok: false, sentence: 'This channel cannot verify delivery.' }
   })
-  if (typeof found === 'string') return { ok: false, sentence: 'Delivery verification timed out.' }
-  return 'failed' in found ? { ok: false, sentence: `The delivery could not be verified: ${found.failed}` } : found
+  if (typeof result === 'string') return { ok: false, sentence: 'Delivery verification timed out.' }
+  return 'failed' in result ? { ok: false, sentence: `The delivery could not be verified: ${result.failed}` } : result
 }
 
 type DeadlineResult<T> = T | 'stopped' | 'overdue' | { readonly failed: string }
 
 async function callWithDeadline<T>(
   clock: Clock,
-  stop: AbortSignal,
+  stopSignal: AbortSignal,
   call: (signal: AbortSignal) => Promise<T>,
 ): Promise<DeadlineResult<T>> {
-  const ended = new AbortController()
-  const giveUp = new AbortController()
-  const overdue = clock.sleep(CALL_TIMEOUT_MS * clock.pace, ended.signal).then(async (): Promise<'overdue'> => {
-    giveUp.abort()
-    await clock.sleep(ABORT_GRACE_MS * clock.pace, ended.signal)
+  const cleanup = new AbortController()
+  const timeoutController = new AbortController()
+  const overdue = clock.sleep(CALL_TIMEOUT_MS * clock.pace, cleanup.signal).then(async (): Promise<'overdue'> => {
+    timeoutController.abort()
+    await clock.sleep(ABORT_GRACE_MS * clock.pace, cleanup.signal)
     return 'overdue'
   })
   const stopped = new Promise<'stopped'>((resolve) => {
-    const end = () => resolve('stopped')
-    if (stop.aborted) end()
-    else stop.addEventListener('abort', end, { once: true, signal: ended.signal })
+    const onStop = () => resolve('stopped')
+    if (stopSignal.aborted) onStop()
+    else stopSignal.addEventListener('abort', onStop, { once: true, signal: cleanup.signal })
   })
   try {
-    return await Promise.race([call(AbortSignal.any([giveUp.signal, stop])), overdue, stopped])
+    return await Promise.race([call(AbortSignal.any([timeoutController.signal, stopSignal])), overdue, stopped])
   } catch (error) {
     // An exception from a notifier is an internal error. Only the error's name is reported, because its message may
     // contain request data.
     return { failed: error instanceof Error ? error.name : 'unknown' }
   } finally {
-    ended.abort('ended')
+    cleanup.abort('ended')
   }
 }
 
 /** Returns a failure for a message that may or may not have arrived. */
 function uncertainFailure(code: SendFailure['code'], sentence: string): SendFailure {
-  return { ok: false, code, sentence, advice: 'later', mayHaveArrived: true }
+  return { ok: false, code, sentence, retryAdvice: 'later', mayHaveArrived: true }
 }

@@ -1,13 +1,13 @@
 import { describe, expect, test } from 'vitest'
-import { AlertBench } from '../../testing/alert-bench.ts'
-import { refusedWith } from '../../testing/alert-channel.ts'
+import { fakeSendFailure } from '../../testing/alert-channel.ts'
+import { AlertHarness } from '../../testing/alert-harness.ts'
 import { alertUpdate, channelPolicy, HOUR, MINUTE, receiverPolicy } from '../../testing/alert-samples.ts'
 
 const CHANNELS = [channelPolicy('chat'), channelPolicy('mail')]
 const BOTH = { channels: CHANNELS, receivers: [receiverPolicy('all', { chain: [['chat', 'mail']] })] }
 
 /** Returns the time of every attempt on a channel, in minutes since the first. */
-function triesOf(bench: AlertBench, name = 'chat'): number[] {
+function triesOf(bench: AlertHarness, name = 'chat'): number[] {
   const times: number[] = []
   const channel = bench.channel(name)
   const { answer } = channel
@@ -21,8 +21,8 @@ const gaps = (times: readonly number[]) => times.slice(1).map((time, index) => t
 
 describe('a channel that fails', () => {
   test('a failing channel is retried with increasing delays until it accepts the message', async () => {
-    const bench = await new AlertBench().start()
-    bench.channel('chat').answer = () => refusedWith('unreachable')
+    const bench = await new AlertHarness().start()
+    bench.channel('chat').answer = () => fakeSendFailure('unreachable')
     const times = triesOf(bench)
     await bench.take(alertUpdate('HostDown'))
     await bench.pass(HOUR)
@@ -38,11 +38,11 @@ describe('a channel that fails', () => {
   })
 
   test('a channel is not retried before the time that it requested', async () => {
-    const bench = await new AlertBench().start()
+    const bench = await new AlertHarness().start()
     let refusals = 2
     bench.channel('chat').answer = () => {
       refusals -= 1
-      return refusals < 0 ? undefined : refusedWith('rate-limited', { retryAfterMs: 40_000 })
+      return refusals < 0 ? undefined : fakeSendFailure('rate-limited', { retryAfterMs: 40_000 })
     }
     const times = triesOf(bench)
     await bench.take(alertUpdate('HostDown'))
@@ -55,8 +55,8 @@ describe('a channel that fails', () => {
   })
 
   test('an urgent message interrupts the retry backoff of a channel', async () => {
-    const bench = await new AlertBench().start()
-    bench.channel('chat').answer = () => refusedWith('unreachable')
+    const bench = await new AlertHarness().start()
+    bench.channel('chat').answer = () => fakeSendFailure('unreachable')
     await bench.take(alertUpdate('Disk', { severity: 'warning' }))
     await bench.pass(HOUR)
     bench.channel('chat').answer = () => undefined
@@ -67,11 +67,11 @@ describe('a channel that fails', () => {
   })
 
   test('the failure and the requested backoff of a channel survive a restart', async () => {
-    const bench = await new AlertBench().start()
-    bench.channel('chat').answer = () => refusedWith('rate-limited', { retryAfterMs: 30 * MINUTE })
+    const bench = await new AlertHarness().start()
+    bench.channel('chat').answer = () => fakeSendFailure('rate-limited', { retryAfterMs: 30 * MINUTE })
     await bench.take(alertUpdate('HostDown'))
     await bench.stop()
-    const next = await new AlertBench({ store: bench.store, clock: bench.clock }).start()
+    const next = await new AlertHarness({ store: bench.store, clock: bench.clock }).start()
     await next.pass(MINUTE)
     expect(next.channel('chat').requests).toHaveLength(0)
     expect(next.path.status().channels[0]).toMatchObject({
@@ -86,12 +86,12 @@ describe('a channel that fails', () => {
   test.each(['hangs', 'throws', 'never answers, though it is asked to give up'])(
     'a channel that %s does not delay other channels',
     async (how) => {
-      const bench = await new AlertBench({ policy: BOTH }).start()
+      const bench = await new AlertHarness({ policy: BOTH }).start()
       bench.channel('chat').answer = (_, signal) => {
         if (how === 'throws') throw new TypeError('https://example.org/secret-token')
         return new Promise((resolve) => {
           if (how === 'hangs')
-            signal.addEventListener('abort', () => resolve(refusedWith('aborted', { mayHaveArrived: true })))
+            signal.addEventListener('abort', () => resolve(fakeSendFailure('aborted', { mayHaveArrived: true })))
         })
       }
       for (let index = 0; index < 20; index += 1) await bench.take(alertUpdate(`Alert${index}`))
@@ -104,7 +104,7 @@ describe('a channel that fails', () => {
         queued: 20,
         lastError: { code: how === 'throws' ? 'agent-failed' : 'timeout' },
       })
-      expect(JSON.stringify([bench.logged, bench.path.deliveries({ limit: 99 })])).not.toContain('secret-token')
+      expect(JSON.stringify([bench.logMessages, bench.path.deliveries({ limit: 99 })])).not.toContain('secret-token')
       bench.channel('chat').answer = () => undefined
       await bench.pass(HOUR)
       expect(bench.channel('chat').received).toHaveLength(20)
@@ -113,9 +113,9 @@ describe('a channel that fails', () => {
   )
 
   test('one failing message does not block the other messages of its channel', async () => {
-    const bench = await new AlertBench().start()
+    const bench = await new AlertHarness().start()
     bench.channel('chat').answer = ({ message }) =>
-      message.title.startsWith('Poison') ? refusedWith('server-error') : undefined
+      message.title.startsWith('Poison') ? fakeSendFailure('server-error') : undefined
     await bench.take(alertUpdate('Poison', { severity: 'critical' }))
     for (let index = 0; index < 10; index += 1) await bench.take(alertUpdate(`Alert${index}`, { severity: 'warning' }))
     await bench.pass(2 * MINUTE)
@@ -126,13 +126,14 @@ describe('a channel that fails', () => {
 
 describe('a message', () => {
   test('a message whose formatting is rejected is retried as plain text and then becomes a dead letter', async () => {
-    const bench = await new AlertBench().start()
+    const bench = await new AlertHarness().start()
     const { answer } = bench.channel('chat')
-    bench.channel('chat').answer = ({ plain }) => (plain ? undefined : refusedWith('rejected', { advice: 'plain' }))
+    bench.channel('chat').answer = ({ plain }) =>
+      plain ? undefined : fakeSendFailure('rejected', { retryAdvice: 'plain' })
     await bench.take(alertUpdate('HostDown'))
     expect(bench.channel('chat').requests.map(({ plain }) => plain)).toEqual([false, true])
     expect(bench.channel('chat').received).toEqual(['firing HostDown'])
-    bench.channel('chat').answer = () => refusedWith('rejected', { advice: 'plain' })
+    bench.channel('chat').answer = () => fakeSendFailure('rejected', { retryAdvice: 'plain' })
     await bench.take(alertUpdate('Disk'))
     expect(bench.path.deliveries({ states: ['dead'], limit: 9 })).toMatchObject([{ plain: true, attempts: 2 }])
     bench.channel('chat').answer = answer
@@ -140,8 +141,8 @@ describe('a message', () => {
   })
 
   test('a message that is undelivered for three days becomes a dead letter and can be replayed', async () => {
-    const bench = await new AlertBench({ policy: { expireAfterMs: 72 * HOUR } }).start()
-    bench.channel('chat').answer = () => refusedWith('unreachable')
+    const bench = await new AlertHarness({ policy: { expireAfterMs: 72 * HOUR } }).start()
+    bench.channel('chat').answer = () => fakeSendFailure('unreachable')
     await bench.take(alertUpdate('HostDown', { startsMs: bench.wallMs }))
     await bench.pass(73 * HOUR)
     const [dead] = bench.path.deliveries({ states: ['dead'], limit: 9 })
@@ -170,9 +171,9 @@ describe('a message', () => {
   })
 
   test('replaying by ID or channel leaves the other dead letters alone', async () => {
-    const bench = await new AlertBench({ policy: BOTH }).start()
+    const bench = await new AlertHarness({ policy: BOTH }).start()
     for (const name of ['chat', 'mail'])
-      bench.channel(name).answer = () => refusedWith('not-found', { advice: 'never' })
+      bench.channel(name).answer = () => fakeSendFailure('not-found', { retryAdvice: 'never' })
     await bench.take(alertUpdate('A'))
     await bench.take(alertUpdate('B'))
     for (const name of ['chat', 'mail']) bench.channel(name).answer = () => undefined
@@ -187,8 +188,8 @@ describe('a message', () => {
   })
 
   test('an alert that fired and was resolved while its channel was down is reported in one message', async () => {
-    const bench = await new AlertBench().start()
-    bench.channel('chat').answer = () => refusedWith('unreachable')
+    const bench = await new AlertHarness().start()
+    bench.channel('chat').answer = () => fakeSendFailure('unreachable')
     await bench.take(alertUpdate('HostDown', { startsMs: bench.wallMs, severity: 'warning' }))
     await bench.pass(20 * MINUTE)
     await bench.take(alertUpdate('HostDown', { severity: 'critical' }))
@@ -209,11 +210,11 @@ describe('a message', () => {
   })
 
   test('a partly sent message is completed unchanged before any other message about the same alert', async () => {
-    const bench = await new AlertBench({ policy: { groupBy: [] } }).start()
+    const bench = await new AlertHarness({ policy: { groupBy: [] } }).start()
     bench.channel('chat').answer = ({ progress }) =>
       progress === undefined
-        ? refusedWith('timeout', { progress: '1', mayHaveArrived: true })
-        : refusedWith('unreachable', { progress })
+        ? fakeSendFailure('timeout', { progress: '1', mayHaveArrived: true })
+        : fakeSendFailure('unreachable', { progress })
     await bench.take(alertUpdate('A'), alertUpdate('B'))
     await bench.take(alertUpdate('B', { status: 'resolved' }))
     await bench.pass(MINUTE)
@@ -229,8 +230,8 @@ describe('a message', () => {
   })
 
   test('an urgent message is sent first', async () => {
-    const bench = await new AlertBench().start()
-    bench.channel('chat').answer = () => refusedWith('unreachable')
+    const bench = await new AlertHarness().start()
+    bench.channel('chat').answer = () => fakeSendFailure('unreachable')
     await bench.take(alertUpdate('Old', { severity: 'warning', labels: { n: '1' } }))
     await bench.take(alertUpdate('Old', { severity: 'warning', labels: { n: '1' }, status: 'resolved' }))
     await bench.take(alertUpdate('Info', { severity: 'info' }))
@@ -244,7 +245,7 @@ describe('a message', () => {
 
   test('messages are sent no faster than the rate limit of their channel', async () => {
     const slow = channelPolicy('chat', { rate: { burst: 2, refillMs: 5_000 } })
-    const bench = await new AlertBench({ policy: { channels: [slow] } }).start()
+    const bench = await new AlertHarness({ policy: { channels: [slow] } }).start()
     const times = triesOf(bench)
     for (let index = 0; index < 5; index += 1) await bench.path.accept([alertUpdate(`Alert${index}`)])
     await bench.pass(MINUTE)
@@ -255,7 +256,7 @@ describe('a message', () => {
 
 describe('a partly delivered message', () => {
   const partly = async () => {
-    const bench = await new AlertBench().start()
+    const bench = await new AlertHarness().start()
     let left = 3
     bench.channel('chat').answer = ({ progress }) => {
       if (progress !== undefined) left -= 1
@@ -299,7 +300,7 @@ describe('a partly delivered message', () => {
 })
 
 test('messages about one alert stay in one thread when other alerts join', async () => {
-  const bench = await new AlertBench({ policy: { groupBy: [] } }).start()
+  const bench = await new AlertHarness({ policy: { groupBy: [] } }).start()
   await bench.take(alertUpdate('A'), alertUpdate('B'))
   await bench.take(alertUpdate('B', { status: 'resolved' }))
   await bench.take(alertUpdate('A', { status: 'resolved' }))

@@ -1,16 +1,16 @@
 import { expect, test } from 'vitest'
-import { AlertBench } from '../../testing/alert-bench.ts'
-import { refusedWith } from '../../testing/alert-channel.ts'
+import { fakeSendFailure } from '../../testing/alert-channel.ts'
+import { AlertHarness } from '../../testing/alert-harness.ts'
 import { alertUpdate, channelPolicy, MINUTE, receiverPolicy } from '../../testing/alert-samples.ts'
 
 const NAMED_NONE = { channels: [channelPolicy('none')], receivers: [receiverPolicy('all', { chain: [['none']] })] }
 const NO_CHANNELS = { channels: [], receivers: [receiverPolicy('all', { chain: [] })] }
 
-const deadLetters = (bench: AlertBench) => bench.path.deliveries({ states: ['dead'], limit: 1_000 })
+const deadLetters = (bench: AlertHarness) => bench.path.deliveries({ states: ['dead'], limit: 1_000 })
 
-async function refusedByNone(count: number): Promise<AlertBench> {
-  const bench = await new AlertBench({ policy: NAMED_NONE }).start()
-  bench.channel('none').answer = () => refusedWith('rejected', { advice: 'never' })
+async function refusedByNone(count: number): Promise<AlertHarness> {
+  const bench = await new AlertHarness({ policy: NAMED_NONE }).start()
+  bench.channel('none').answer = () => fakeSendFailure('rejected', { retryAdvice: 'never' })
   for (let index = 0; index < count; index += 1) {
     await bench.take(alertUpdate(`Alert${index}`))
     await bench.pass(MINUTE)
@@ -26,21 +26,21 @@ test('a dead letter of a channel named none is reported like any other', async (
 
 test('more than a page of dead letters of a channel named none survive a restart', async () => {
   const { store, clock } = await refusedByNone(60)
-  const next = await new AlertBench({ policy: NAMED_NONE, store, clock }).start()
+  const next = await new AlertHarness({ policy: NAMED_NONE, store, clock }).start()
   await next.pass(1_000)
   expect(deadLetters(next)).toHaveLength(60)
   await next.stop()
 })
 
 test('a first channel named none receives all alerts that fired while there was no channel', async () => {
-  const bench = await new AlertBench({ policy: NO_CHANNELS }).start()
+  const bench = await new AlertHarness({ policy: NO_CHANNELS }).start()
   for (let index = 0; index < 60; index += 1) await bench.take(alertUpdate(`Alert${index}`))
   expect(deadLetters(bench)).toHaveLength(60)
   // Stored dead letters are recognized by this text.
   expect(deadLetters(bench)[0]?.lastError?.sentence).toBe('No channel of the receiver all is configured.')
   expect(bench.observed.map(({ code }) => code)).not.toContain('dead-letter')
   await bench.stop()
-  const next = await new AlertBench({ policy: NAMED_NONE, store: bench.store, clock: bench.clock }).start()
+  const next = await new AlertHarness({ policy: NAMED_NONE, store: bench.store, clock: bench.clock }).start()
   await next.pass(10 * MINUTE)
   expect(next.channel('none').alerts).toHaveLength(60)
   expect(deadLetters(next)).toEqual([])

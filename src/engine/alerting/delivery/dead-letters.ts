@@ -1,8 +1,8 @@
-import { incidentsOf } from '../../../core/alerts/delivery/events.ts'
-import { durationText } from '../../../core/phrase.ts'
+import { listIncidentIds } from '../../../core/alerts/delivery/events.ts'
+import { formatDurationText } from '../../../core/format.ts'
 import { queueEventForReceivers } from '../grouping/groups.ts'
-import { hadNoChannel, moveToDeadLetters, NO_CHANNEL } from '../grouping/notifications.ts'
-import type { AlertTransaction } from '../ledger.ts'
+import { isNoChannelDeadLetter, moveToDeadLetters, NO_CHANNEL } from '../grouping/notifications.ts'
+import type { AlertTransaction } from '../transaction-runner.ts'
 
 // This file handles deliveries that no worker will send, because they expired or their channel was removed or never
 // existed.
@@ -10,12 +10,17 @@ import type { AlertTransaction } from '../ledger.ts'
 const EXPIRY_BATCH_SIZE = 50
 
 /** Turns expired deliveries into dead letters. Returns true if more may be left. */
-export function expireDeliveries(work: AlertTransaction): boolean {
-  const expired = work.rows.expiredDeliveries(work.nowMs, EXPIRY_BATCH_SIZE)
+export function expireDeliveries(tx: AlertTransaction): boolean {
+  const expired = tx.rows.expiredDeliveries(tx.nowMs, EXPIRY_BATCH_SIZE)
   for (const delivery of expired) {
     const { lastError, expiresMs, createdMs } = delivery
-    const why = lastError === undefined ? 'The message was still waiting in the queue.' : lastError.sentence
-    moveToDeadLetters(work, delivery, 'expired', `Not delivered within ${durationText(expiresMs - createdMs)}: ${why}`)
+    const reason = lastError === undefined ? 'The message was still waiting in the queue.' : lastError.sentence
+    moveToDeadLetters(
+      tx,
+      delivery,
+      'expired',
+      `Not delivered within ${formatDurationText(expiresMs - createdMs)}: ${reason}`,
+    )
   }
   return expired.length === EXPIRY_BATCH_SIZE
 }
@@ -38,16 +43,16 @@ export class RemovedChannels {
   }
 
   /** Turns one batch of deliveries into dead letters. Returns true if more may be left. */
-  deadLetterNextBatch(work: AlertTransaction): boolean {
+  deadLetterNextBatch(tx: AlertTransaction): boolean {
     const [channel] = this.#names
     if (channel === undefined) return false
     for (let count = 0; count < DEAD_LETTER_BATCH_SIZE; count += 1) {
-      const delivery = work.rows.nextDelivery(channel, Number.MAX_SAFE_INTEGER)
+      const delivery = tx.rows.nextDelivery(channel, Number.MAX_SAFE_INTEGER)
       if (delivery === undefined) {
-        work.after(() => this.#names.delete(channel))
+        tx.after(() => this.#names.delete(channel))
         break
       }
-      moveToDeadLetters(work, delivery, 'channel-gone', `The channel ${channel} is no longer configured.`)
+      moveToDeadLetters(tx, delivery, 'channel-gone', `The channel ${channel} is no longer configured.`)
     }
     return true
   }
@@ -69,7 +74,7 @@ export class FirstChannelBackfill {
   #beforeId: number | undefined
 
   /** Restarts the scan of undelivered messages, because channels may have been added. */
-  look(): void {
+  inspect(): void {
     this.#scanStartMs = 0
     this.#beforeId = undefined
   }
@@ -78,32 +83,32 @@ export class FirstChannelBackfill {
    * Processes one page of the messages that were not delivered because no channel was configured. Returns true if more
    * may be left.
    */
-  report(work: AlertTransaction): boolean {
+  report(tx: AlertTransaction): boolean {
     if (this.#scanStartMs === undefined) return false
-    const { rows, setup, nowMs } = work
-    const isThere = setup.policy.channels.some(({ name }) => setup.isThere(name))
-    const page = isThere
-      ? work.listDeliveries({
+    const { rows, setup, nowMs } = tx
+    const hasChannel = setup.policy.channels.some(({ name }) => setup.isPresent(name))
+    const page = hasChannel
+      ? tx.listDeliveries({
           channel: NO_CHANNEL,
           states: ['dead'],
           limit: BACKFILL_PAGE_SIZE,
           beforeId: this.#beforeId,
         })
       : []
-    const letters = page.filter(hadNoChannel)
+    const deadLetters = page.filter(isNoChannelDeadLetter)
     const sinceMs = this.#scanStartMs || nowMs
-    const ids = letters.flatMap(({ id }) => incidentsOf(rows.deliveryEvents(id)))
-    for (const letter of letters) rows.updateDelivery({ ...letter, state: 'dropped' })
+    const ids = deadLetters.flatMap(({ id }) => listIncidentIds(rows.deliveryEvents(id)))
+    for (const deadLetter of deadLetters) rows.updateDelivery({ ...deadLetter, state: 'dropped' })
     for (const incident of rows.incidents([...new Set(ids)])) {
-      const isHeard =
+      const isHandled =
         incident.status !== 'firing' || incident.muted !== undefined || incident.acknowledged !== undefined
-      if (!isHeard) queueEventForReceivers(work, incident, 'reminder', sinceMs)
+      if (!isHandled) queueEventForReceivers(tx, incident, 'reminder', sinceMs)
     }
-    const more = page.length === BACKFILL_PAGE_SIZE
-    work.after(() => {
-      this.#scanStartMs = more ? sinceMs : undefined
+    const hasMore = page.length === BACKFILL_PAGE_SIZE
+    tx.after(() => {
+      this.#scanStartMs = hasMore ? sinceMs : undefined
       this.#beforeId = page.at(-1)?.id
     })
-    return more
+    return hasMore
   }
 }

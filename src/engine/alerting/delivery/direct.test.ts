@@ -1,6 +1,6 @@
 import { describe, expect, test } from 'vitest'
-import { AlertBench } from '../../testing/alert-bench.ts'
-import { refusedWith } from '../../testing/alert-channel.ts'
+import { fakeSendFailure } from '../../testing/alert-channel.ts'
+import { AlertHarness } from '../../testing/alert-harness.ts'
 import { alertUpdate, channelPolicy, HOUR, MINUTE, receiverPolicy } from '../../testing/alert-samples.ts'
 import { MemoryAlertStore } from '../../testing/alert-store.ts'
 
@@ -9,7 +9,7 @@ const POLICY = { channels: CHANNELS, receivers: [receiverPolicy('all', { chain: 
 
 describe('while the state cannot be written', () => {
   test('while the store is not writable, own alerts are sent from memory and not repeated afterwards', async () => {
-    const bench = await new AlertBench({ policy: POLICY }).start()
+    const bench = await new AlertHarness({ policy: POLICY }).start()
     bench.store.full = true
     const alert = alertUpdate('StoreUnavailable', { startsMs: bench.wallMs })
     bench.path.notifyDirectly([alert, { kind: 'note', code: 'x', sentence: 'y', atMs: 1 }])
@@ -32,9 +32,9 @@ describe('while the state cannot be written', () => {
   })
 
   test('a direct delivery is retried a few times and then left to the regular path', async () => {
-    const bench = await new AlertBench().start()
+    const bench = await new AlertHarness().start()
     bench.store.full = true
-    bench.channel('chat').answer = () => refusedWith('unreachable')
+    bench.channel('chat').answer = () => fakeSendFailure('unreachable')
     const alert = alertUpdate('StoreUnavailable', { startsMs: bench.wallMs })
     bench.path.notifyDirectly([alert])
     await bench.pass(12_000)
@@ -49,20 +49,20 @@ describe('while the state cannot be written', () => {
   })
 
   test('direct deliveries use a bounded amount of memory', async () => {
-    const bench = await new AlertBench().start()
+    const bench = await new AlertHarness().start()
     bench.store.full = true
-    bench.channel('chat').answer = () => refusedWith('unreachable')
+    bench.channel('chat').answer = () => fakeSendFailure('unreachable')
     for (let index = 0; index < 1_000; index += 1) bench.path.notifyDirectly([alertUpdate(`Alert${index}`)])
     await bench.pass(HOUR)
     expect(bench.channel('chat').requests.length).toBeLessThanOrEqual(200 * 6)
     expect(
-      bench.logged.filter((line) => line.includes('could not be stored, and could not be delivered')).length,
+      bench.logMessages.filter((line) => line.includes('could not be stored, and could not be delivered')).length,
     ).toBeGreaterThan(700)
     await bench.stop()
   })
 
   test('a result that could not be stored is recorded before anything else is sent', async () => {
-    const bench = await new AlertBench().start()
+    const bench = await new AlertHarness().start()
     bench.channel('chat').answer = () => {
       bench.store.full = true
       return undefined
@@ -74,14 +74,14 @@ describe('while the state cannot be written', () => {
     bench.store.full = false
     await bench.pass(MINUTE)
     expect(bench.channel('chat').received).toEqual(['firing One', 'firing Two'])
-    expect(bench.logged).toEqual(['Alert processing is paused: The disk is full.', 'Alerts can be stored again.'])
+    expect(bench.logMessages).toEqual(['Alert processing is paused: The disk is full.', 'Alerts can be stored again.'])
     await bench.stop()
   })
 
   test('the alert path waits at startup until the store is writable', async () => {
     const store = new MemoryAlertStore()
     store.full = true
-    const bench = await new AlertBench({ store }).start()
+    const bench = await new AlertHarness({ store }).start()
     await bench.pass(MINUTE)
     store.full = false
     await bench.pass(10_000)

@@ -1,13 +1,13 @@
 import type { AlertEventKind, AlertUpdate, InboxItem, Incident } from '../../../core/alert-catalog/types.ts'
-import { escalationTargetsOf, lastImmediateEscalationStep } from '../../../core/alerts/delivery/chain.ts'
-import { composeAlertMessage, threadIdOf } from '../../../core/alerts/delivery/compose.ts'
+import { stateWithoutResend, withRoutingLabels } from '../../../core/alerts/delivery/alertmanager-state.ts'
+import { buildThreadId, composeAlertMessage } from '../../../core/alerts/delivery/compose.ts'
+import { lastImmediateEscalationStep, listEscalationTargets } from '../../../core/alerts/delivery/escalation.ts'
 import { retryBackoffMs } from '../../../core/alerts/delivery/outcome.ts'
-import { stateWithoutResend, withRoutingLabels } from '../../../core/alerts/delivery/states.ts'
 import { newIncident } from '../../../core/alerts/incidents/incident.ts'
-import { isDeferredByQuietHours, receiversFor } from '../../../core/alerts/routing/routing.ts'
+import { isDeferredByQuietHours, selectReceivers } from '../../../core/alerts/routing/routing.ts'
 import type { Clock } from '../../../ports/clock.ts'
 import type { Message, ReadBackResult, SendOutcome, SendRequest } from '../../../ports/notifier.ts'
-import type { AlertingSetup, LogLevel } from '../parts.ts'
+import type { AlertingSetup, LogLevel } from '../deps.ts'
 
 /**
  * A job that bypasses a channel's persistent queue. Such jobs send test messages, and alerts that could not be stored.
@@ -15,7 +15,7 @@ import type { AlertingSetup, LogLevel } from '../parts.ts'
 export type DirectJob = {
   /** The earliest time to run the job, on the monotonic clock. */
   readonly notBeforeMs: number
-  readonly run: (line: DirectSender) => Promise<void>
+  readonly run: (sender: DirectSender) => Promise<void>
   /** Called instead of `run` if the worker stops first. */
   readonly cancel: () => void
 }
@@ -26,16 +26,16 @@ export type DirectSender = {
   readonly readBack: ((ref: string) => Promise<ReadBackResult>) | undefined
 }
 
-export type DirectDeliveryParts = {
+export type DirectDeliveryDeps = {
   readonly clock: Clock
   readonly setup: () => AlertingSetup
   readonly random: () => number
   readonly log: (level: LogLevel, sentence: string) => void
   /** Queues a job for a channel. Returns false if the channel's queue is full. */
-  readonly give: (channel: string, job: DirectJob) => boolean
+  readonly queueJob: (channel: string, job: DirectJob) => boolean
 }
 
-const MAX_TRIES = 6
+const MAX_ATTEMPTS = 6
 const MAX_TRACKED_DELIVERIES = 2_000
 
 /** Identifies an alert event by the data that its source reported. */
@@ -48,12 +48,12 @@ type DirectDeliveryState = 'waiting' | 'sent' | 'left'
  * regular delivery does not repeat the message once the store recovers.
  */
 export class DirectDelivery {
-  readonly #parts: DirectDeliveryParts
+  readonly #deps: DirectDeliveryDeps
   /** The state of each direct delivery, keyed by channel and event. */
   readonly #states = new Map<string, DirectDeliveryState>()
 
-  constructor(parts: DirectDeliveryParts) {
-    this.#parts = parts
+  constructor(deps: DirectDeliveryDeps) {
+    this.#deps = deps
   }
 
   report(incoming: readonly InboxItem[]): void {
@@ -64,67 +64,73 @@ export class DirectDelivery {
    * Reports whether an event was already sent to a channel from memory. Call this before sending the stored copy of the
    * event, which replaces any copy that is still waiting in memory.
    */
-  wasSent(channel: string, fact: AlertEventIdentity): boolean {
+  wasSent(channel: string, event: AlertEventIdentity): boolean {
     if (this.#states.size === 0) return false
-    const id = deliveryKeyOf(channel, directEventKey(fact))
+    const id = directDeliveryKey(channel, directEventKey(event))
     const state = this.#states.get(id)
     if (state === 'waiting') this.#states.set(id, 'left')
     return state === 'sent'
   }
 
   #report(update: AlertUpdate): void {
-    const { setup, clock } = this.#parts
-    const now = setup()
-    const { policy, routing } = now
+    const { setup, clock } = this.#deps
+    const currentSetup = setup()
+    const { policy, routing } = currentSetup
     if (update.source === 'own' && policy.disabled.includes(update.labels.alertname ?? '')) return
     const wallMs = clock.now().wallMs
     // During quiet hours the alert is not sent from memory. It is stored once the database is writable again, and sent
     // when quiet hours end.
-    if (isDeferredByQuietHours(policy.quietHours, update.severity, now.quietMinute(wallMs))) return
+    if (isDeferredByQuietHours(policy.quietHours, update.severity, currentSetup.quietHoursMinuteOfDay(wallMs))) return
     const key = directEventKey({ ...update, kind: update.status })
-    for (const name of receiversFor(routing, update)) {
-      const receiver = now.receiver(name)
+    for (const name of selectReceivers(routing, update)) {
+      const receiver = currentSetup.receiver(name)
       if (receiver === undefined) continue
-      const last = lastImmediateEscalationStep(receiver, update.severity, 0)
-      for (const { channel } of escalationTargetsOf(receiver, 0, last, now.isThere)) {
-        this.#enqueue(channel, key, messageOf(update, now, wallMs, now.keepsStates(channel)), 1, 0)
+      const lastStep = lastImmediateEscalationStep(receiver, update.severity, 0)
+      for (const { channel } of listEscalationTargets(receiver, 0, lastStep, currentSetup.isPresent)) {
+        this.#enqueue(
+          channel,
+          key,
+          composeDirectMessage(update, currentSetup, wallMs, currentSetup.requiresResend(channel)),
+          1,
+          0,
+        )
       }
     }
   }
 
-  #enqueue(channel: string, key: string, message: Message, attempt: number, inMs: number): void {
-    const id = deliveryKeyOf(channel, key)
+  #enqueue(channel: string, key: string, message: Message, attempt: number, delayMs: number): void {
+    const id = directDeliveryKey(channel, key)
     if (attempt === 1 && this.#states.has(id)) return
     this.#recordState(id, 'waiting')
-    const given = this.#parts.give(channel, {
-      notBeforeMs: this.#parts.clock.now().monoMs + inMs,
-      run: (line) => this.#send(channel, key, message, attempt, line),
+    const isQueued = this.#deps.queueJob(channel, {
+      notBeforeMs: this.#deps.clock.now().monoMs + delayMs,
+      run: (sender) => this.#send(channel, key, message, attempt, sender),
       cancel: () => undefined,
     })
-    if (given) return
+    if (isQueued) return
     this.#states.delete(id)
-    this.#parts.log(
+    this.#deps.log(
       'error',
       `${message.title}: the message could not be stored, and could not be delivered via ${channel}.`,
     )
   }
 
-  async #send(channel: string, key: string, message: Message, attempt: number, line: DirectSender): Promise<void> {
-    const id = deliveryKeyOf(channel, key)
+  async #send(channel: string, key: string, message: Message, attempt: number, sender: DirectSender): Promise<void> {
+    const id = directDeliveryKey(channel, key)
     if (this.#states.get(id) !== 'waiting') return
-    const outcome = await line.send({ message, plain: attempt > 1 && attempt % 2 === 0 })
+    const outcome = await sender.send({ message, plain: attempt > 1 && attempt % 2 === 0 })
     if (outcome.ok) return this.#recordState(id, 'sent')
     if (this.#states.get(id) !== 'waiting') return
-    if (outcome.advice === 'never' || attempt >= MAX_TRIES) {
+    if (outcome.retryAdvice === 'never' || attempt >= MAX_ATTEMPTS) {
       this.#states.delete(id)
-      this.#parts.log(
+      this.#deps.log(
         'error',
         `${message.title}: the message could not be delivered via ${channel}: ${outcome.sentence}`,
       )
       return
     }
-    const inMs = retryBackoffMs(attempt, this.#parts.random(), outcome.retryAfterMs)
-    this.#enqueue(channel, key, message, attempt + 1, inMs)
+    const delayMs = retryBackoffMs(attempt, this.#deps.random(), outcome.retryAfterMs)
+    this.#enqueue(channel, key, message, attempt + 1, delayMs)
   }
 
   #recordState(id: string, state: DirectDeliveryState): void {
@@ -137,20 +143,25 @@ export class DirectDelivery {
   }
 }
 
-function messageOf(update: AlertUpdate, { speaker }: AlertingSetup, wallMs: number, isState: boolean): Message {
+function composeDirectMessage(
+  update: AlertUpdate,
+  { senderInfo }: AlertingSetup,
+  wallMs: number,
+  isStatefulChannel: boolean,
+): Message {
   const { endsMs } = update
   const incident: Incident = {
     ...newIncident(update, update.status, wallMs),
     endsMs,
     id: 0,
   }
-  const state = isState ? stateWithoutResend(update.status) : undefined
-  const shown = isState ? withRoutingLabels(incident) : incident
+  const state = isStatefulChannel ? stateWithoutResend(update.status) : undefined
+  const outgoingIncident = isStatefulChannel ? withRoutingLabels(incident) : incident
   const message = composeAlertMessage(
     { id: 0, createdMs: wallMs, digest: false },
-    [{ incident: shown, event: update.status, story: [], folded: 0, state }],
-    { thread: threadIdOf(incident), late: undefined },
-    speaker,
+    [{ incident: outgoingIncident, event: update.status, story: [], folded: 0, state }],
+    { thread: buildThreadId(incident), late: undefined },
+    senderInfo,
   )
   return { ...message, key: `m-${update.fingerprint}-${update.status}-${Math.round(update.startsMs).toString(36)}` }
 }
@@ -160,6 +171,6 @@ function directEventKey({ fingerprint, kind, startsMs }: AlertEventIdentity): st
   return `${fingerprint}:${kind}:${startsMs}`
 }
 
-function deliveryKeyOf(channel: string, key: string): string {
+function directDeliveryKey(channel: string, key: string): string {
   return JSON.stringify([channel, key])
 }

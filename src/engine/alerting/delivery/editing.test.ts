@@ -1,11 +1,11 @@
 import { describe, expect, test } from 'vitest'
-import { AlertBench } from '../../testing/alert-bench.ts'
-import { refusedWith } from '../../testing/alert-channel.ts'
+import { fakeSendFailure } from '../../testing/alert-channel.ts'
+import { AlertHarness } from '../../testing/alert-harness.ts'
 import { alertUpdate, HOUR, MINUTE } from '../../testing/alert-samples.ts'
 
 describe('a channel that can edit', () => {
   const site = async () => {
-    const bench = new AlertBench({ policy: { groupBy: [] } })
+    const bench = new AlertHarness({ policy: { groupBy: [] } })
     bench.channel('chat').edits = true
     return bench.start()
   }
@@ -66,7 +66,7 @@ describe('a channel that can edit', () => {
     const bench = await site()
     await bench.take(alertUpdate('HostDown'))
     bench.channel('chat').answer = ({ edit }) =>
-      edit === undefined ? undefined : refusedWith('not-found', { advice: 'anew' })
+      edit === undefined ? undefined : fakeSendFailure('not-found', { retryAdvice: 'anew' })
     await bench.take(alertUpdate('HostDown', { status: 'resolved' }))
     expect(bench.channel('chat').received).toEqual(['firing HostDown', 'resolved HostDown'])
     await bench.stop()
@@ -120,11 +120,11 @@ describe('a channel that can edit', () => {
 
 describe('a channel that can only withdraw messages', () => {
   const site = async () => {
-    const bench = new AlertBench({ policy: { groupBy: [] } })
+    const bench = new AlertHarness({ policy: { groupBy: [] } })
     bench.channel('chat').edits = 'end'
     return bench.start()
   }
-  const asked = (bench: AlertBench) =>
+  const asked = (bench: AlertHarness) =>
     bench.channel('chat').requests.map(({ message, edit, update = false }) => [message.status, edit, update])
 
   test('a message is withdrawn when its alert is resolved, but not for other changes', async () => {

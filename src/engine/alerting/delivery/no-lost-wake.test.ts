@@ -1,5 +1,5 @@
 import { expect, test } from 'vitest'
-import { AlertBench } from '../../testing/alert-bench.ts'
+import { AlertHarness } from '../../testing/alert-harness.ts'
 import { alertUpdate } from '../../testing/alert-samples.ts'
 
 /**
@@ -11,7 +11,7 @@ const MAX_MICROTASKS = 60
 test('an alert that arrives just as a delivery finishes is sent at once', async () => {
   const late: number[] = []
   for (let turns = 0; turns < MAX_MICROTASKS; turns += 1) {
-    const bench = await new AlertBench().start()
+    const bench = await new AlertHarness().start()
     const channel = bench.channel('chat')
     channel.answer = () => {
       channel.answer = () => undefined

@@ -3,9 +3,9 @@ import { applyAttempt, retryBackoffMs, withoutProgress, withProgress } from '../
 import { newAlertEvent } from '../../../core/alerts/incidents/incident.ts'
 import type { Notifier, SendOutcome } from '../../../ports/notifier.ts'
 import { moveToDeadLetters, queueMessageEdits, reviewNotification } from '../grouping/notifications.ts'
-import { type AlertTransaction, addTimelineEntries, type TransactionRunner } from '../ledger.ts'
 import { forgetProblemMessage, recordProblemSent } from '../problems/messages.ts'
 import { type ChannelHealth, INITIAL_CHANNEL_HEALTH, updateChannelHealth } from '../proof/channel-health.ts'
+import { type AlertTransaction, addTimelineEntries, type TransactionRunner } from '../transaction-runner.ts'
 import {
   type MergedDelivery,
   makeFirstDeliveryDue,
@@ -15,7 +15,7 @@ import {
   prepareDelivery,
 } from './prepare.ts'
 
-export type OutboxParts = {
+export type OutboxDeps = {
   readonly ledger: TransactionRunner
   readonly elsewhere: OtherDeliveryPaths
   readonly random: () => number
@@ -23,7 +23,7 @@ export type OutboxParts = {
   readonly onInternalError: (error: unknown, sentence: string) => void
 }
 
-type ReadyToSend = Extract<PreparedDelivery, { readonly kind: 'send' }>
+type SendableDelivery = Extract<PreparedDelivery, { readonly kind: 'send' }>
 
 /** The retry delay for a message that caused an internal error. */
 const ERROR_PAUSE_MS = 60_000
@@ -34,15 +34,15 @@ const ERROR_PAUSE_MS = 60_000
  */
 export class Outbox {
   readonly #channel: string
-  readonly #parts: OutboxParts
+  readonly #deps: OutboxDeps
   #health: ChannelHealth = INITIAL_CHANNEL_HEALTH
   /** The next delivery, prefetched in the transaction that recorded the previous result. */
-  #prefetched: ReadyToSend | undefined
+  #prefetched: SendableDelivery | undefined
   #skipBackoff = false
 
-  constructor(channel: string, parts: OutboxParts) {
+  constructor(channel: string, deps: OutboxDeps) {
     this.#channel = channel
-    this.#parts = parts
+    this.#deps = deps
   }
 
   get health(): ChannelHealth {
@@ -54,7 +54,7 @@ export class Outbox {
   }
 
   /** Makes the next delivery due immediately. */
-  makeNextDue(): void {
+  expediteNextDelivery(): void {
     this.#skipBackoff = true
   }
 
@@ -63,42 +63,44 @@ export class Outbox {
     this.#prefetched = undefined
     if (next !== undefined) return next
     try {
-      const done = await this.#parts.ledger.runBatched((work) => this.#prepare(work))
-      if (!done.ok) return 'unwritable'
+      const result = await this.#deps.ledger.runBatched((tx) => this.#prepare(tx))
+      if (!result.ok) return 'unwritable'
       this.#skipBackoff = false
-      return done.value
+      return result.value
     } catch (error) {
       return this.#deadLetterNext(error)
     }
   }
 
   /**
-   * Records the result of an attempt. If `goOn` is true, the same transaction may prefetch the next delivery. Returns
+   * Records the result of an attempt. If `shouldPrefetch` is true, the same transaction may prefetch the next delivery. Returns
    * undefined if the write failed.
    */
   async recordAttempt(
     delivery: Delivery,
-    sent: OutgoingMessage,
+    outgoing: OutgoingMessage,
     outcome: SendOutcome,
-    goOn: boolean,
+    shouldPrefetch: boolean,
   ): Promise<AttemptResult | undefined> {
-    const { ledger, onInternalError } = this.#parts
+    const { ledger, onInternalError } = this.#deps
     try {
-      const done = await ledger.runBatched((work) => this.#recordAttempt(work, delivery, sent, outcome, goOn))
-      return done.ok ? done.value : undefined
+      const result = await ledger.runBatched((tx) =>
+        this.#recordAttempt(tx, delivery, outgoing, outcome, shouldPrefetch),
+      )
+      return result.ok ? result.value : undefined
     } catch (error) {
       // Record the result again without prefetching the next delivery, because prefetching may have caused the error.
-      if (goOn) return this.recordAttempt(delivery, sent, outcome, false)
+      if (shouldPrefetch) return this.recordAttempt(delivery, outgoing, outcome, false)
       onInternalError(error, `Could not record the result of sending a message to ${this.#channel}.`)
       return this.#recordStateOnly(delivery, outcome)
     }
   }
 
   /** Requeues a delivery that was not sent or has an unknown outcome, so that the next process sends it. */
-  requeue(delivery: Delivery, sent: OutgoingMessage, progress: string | undefined): void {
-    this.#parts.ledger.run((work) => {
-      const back: Delivery = { ...delivery, state: 'queued', dueMs: work.nowMs }
-      work.rows.updateDelivery(withProgress(back, progress, JSON.stringify(sent)))
+  requeue(delivery: Delivery, outgoing: OutgoingMessage, progress: string | undefined): void {
+    this.#deps.ledger.run((tx) => {
+      const requeued: Delivery = { ...delivery, state: 'queued', dueMs: tx.nowMs }
+      tx.rows.updateDelivery(withProgress(requeued, progress, JSON.stringify(outgoing)))
     })
   }
 
@@ -109,31 +111,34 @@ export class Outbox {
     if (next !== undefined) this.requeue(next.delivery, next.sent, next.delivery.progress)
   }
 
-  #prepare(work: AlertTransaction): PreparedDelivery {
-    if (this.#skipBackoff) makeFirstDeliveryDue(work, this.#channel)
-    return prepareDelivery(work, this.#channel, this.#parts.elsewhere)
+  #prepare(tx: AlertTransaction): PreparedDelivery {
+    if (this.#skipBackoff) makeFirstDeliveryDue(tx, this.#channel)
+    return prepareDelivery(tx, this.#channel, this.#deps.elsewhere)
   }
 
   #recordAttempt(
-    work: AlertTransaction,
+    tx: AlertTransaction,
     delivery: Delivery,
-    sent: OutgoingMessage,
+    outgoing: OutgoingMessage,
     outcome: SendOutcome,
-    goOn: boolean,
+    shouldPrefetch: boolean,
   ): AttemptResult {
-    const context = { failures: this.#health.failures, random: this.#parts.random() }
-    const settled = recordDeliveryAttempt(work, delivery, sent, outcome, context)
-    const fared = updateChannelHealth(this.#channel, this.#health, outcome, { nowMs: work.nowMs, ...settled })
-    work.rows.keep('channel', this.#channel, fared.health)
-    const next = goOn && settled.pauseMs === 0 ? this.#prepare(work) : undefined
-    work.after(() => {
-      this.#health = fared.health
+    const context = { failures: this.#health.failures, random: this.#deps.random() }
+    const attemptResult = recordDeliveryAttempt(tx, delivery, outgoing, outcome, context)
+    const healthUpdate = updateChannelHealth(this.#channel, this.#health, outcome, {
+      nowMs: tx.nowMs,
+      ...attemptResult,
+    })
+    tx.rows.keep('channel', this.#channel, healthUpdate.health)
+    const next = shouldPrefetch && attemptResult.pauseMs === 0 ? this.#prepare(tx) : undefined
+    tx.after(() => {
+      this.#health = healthUpdate.health
       // An empty result is not cached, because a message may be queued after this transaction and its wake-up would be
       // missed.
       this.#prefetched = next?.kind === 'send' ? next : undefined
-      if (fared.observation !== undefined) work.effects.observe(fared.observation)
+      if (healthUpdate.observation !== undefined) tx.effects.observe(healthUpdate.observation)
     })
-    return settled
+    return attemptResult
   }
 
   /**
@@ -141,13 +146,13 @@ export class Outbox {
    * message, which is better than a lost one.
    */
   #recordStateOnly(delivery: Delivery, outcome: SendOutcome): AttemptResult | undefined {
-    const { ledger } = this.#parts
+    const { ledger } = this.#deps
     const nowMs = ledger.nowMs()
     const next: Delivery = outcome.ok
       ? { ...delivery, state: 'delivered', deliveredMs: nowMs }
       : { ...delivery, state: 'queued', dueMs: nowMs + ERROR_PAUSE_MS }
-    const done = ledger.run((work) => work.rows.updateDelivery(next))
-    return done.ok ? { failures: this.#health.failures, pauseMs: 0, asked: false } : undefined
+    const result = ledger.run((tx) => tx.rows.updateDelivery(next))
+    return result.ok ? { failures: this.#health.failures, pauseMs: 0, asked: false } : undefined
   }
 
   /**
@@ -155,20 +160,15 @@ export class Outbox {
    * queue.
    */
   #deadLetterNext(error: unknown): PreparedDelivery | 'internal-error' {
-    const { ledger, onInternalError } = this.#parts
+    const { ledger, onInternalError } = this.#deps
     onInternalError(error, `A message for ${this.#channel} could not be composed.`)
     try {
-      const done = ledger.run((work) => {
-        const delivery = work.rows.nextDelivery(this.#channel, work.nowMs)
+      const result = ledger.run((tx) => {
+        const delivery = tx.rows.nextDelivery(this.#channel, tx.nowMs)
         if (delivery !== undefined)
-          moveToDeadLetters(
-            work,
-            delivery,
-            'mistake',
-            'The message could not be composed because of an internal error.',
-          )
+          moveToDeadLetters(tx, delivery, 'mistake', 'The message could not be composed because of an internal error.')
       })
-      return done.ok ? { kind: 'again' } : 'internal-error'
+      return result.ok ? { kind: 'again' } : 'internal-error'
     } catch {
       return 'internal-error'
     }
@@ -185,55 +185,57 @@ type AttemptResult = {
 
 /** Records the result of a delivery attempt. */
 function recordDeliveryAttempt(
-  work: AlertTransaction,
+  tx: AlertTransaction,
   delivery: Delivery,
-  sent: OutgoingMessage,
+  outgoing: OutgoingMessage,
   outcome: SendOutcome,
   channel: { readonly failures: number; readonly random: number },
 ): AttemptResult {
-  const { rows, nowMs } = work
-  const after = applyAttempt(delivery, outcome, { ...channel, nowMs, sent: JSON.stringify(sent) })
-  if (outcome.ok && after.delivery.state === 'queued') rows.updateDelivery(after.delivery)
+  const { rows, nowMs } = tx
+  const attempt = applyAttempt(delivery, outcome, { ...channel, nowMs, sent: JSON.stringify(outgoing) })
+  if (outcome.ok && attempt.delivery.state === 'queued') rows.updateDelivery(attempt.delivery)
   else if (outcome.ok) {
-    recordDelivered(work, after.delivery, sent, outcome)
-    if (outcome.rest !== undefined) queueRemainingRecipients(work, after.delivery, sent, outcome.rest, channel.random)
+    recordDelivered(tx, attempt.delivery, outgoing, outcome)
+    if (outcome.rest !== undefined)
+      queueRemainingRecipients(tx, attempt.delivery, outgoing, outcome.rest, channel.random)
   } else {
-    if (outcome.advice === 'anew' && sent.edit !== undefined) rows.forgetMessage(delivery.channel, sent.edit)
-    if (outcome.advice === 'anew' && sent.problem !== undefined)
-      forgetProblemMessage(work, delivery.channel, sent.problem)
-    if (after.delivery.state === 'dead') moveToDeadLetters(work, after.delivery, outcome.code, outcome.sentence)
+    if (outcome.retryAdvice === 'anew' && outgoing.edit !== undefined)
+      rows.removeMessage(delivery.channel, outgoing.edit)
+    if (outcome.retryAdvice === 'anew' && outgoing.problem !== undefined)
+      forgetProblemMessage(tx, delivery.channel, outgoing.problem)
+    if (attempt.delivery.state === 'dead') moveToDeadLetters(tx, attempt.delivery, outcome.code, outcome.sentence)
     else {
-      rows.updateDelivery(after.delivery)
+      rows.updateDelivery(attempt.delivery)
       // Only the first failure is recorded, because three days of retries would flood the timeline.
       if (delivery.attempts === 1) {
         const sentence = `Not yet delivered by ${delivery.channel}: ${outcome.sentence}`
-        addTimelineEntries(work, sent.incidents, [{ kind: 'failed', sentence }])
+        addTimelineEntries(tx, outgoing.incidents, [{ kind: 'failed', sentence }])
       }
     }
   }
-  return { failures: after.failures, pauseMs: after.pauseMs, asked: after.asked }
+  return { failures: attempt.failures, pauseMs: attempt.pauseMs, asked: attempt.asked }
 }
 
 function recordDelivered(
-  work: AlertTransaction,
+  tx: AlertTransaction,
   delivery: Delivery,
-  sent: OutgoingMessage,
+  outgoing: OutgoingMessage,
   outcome: Extract<SendOutcome, { ok: true }>,
 ): void {
-  const { rows, setup } = work
+  const { rows, setup } = tx
   const { channel } = delivery
   rows.updateDelivery(withoutProgress(delivery))
-  const isDone = isFinalMessage(sent, setup.edits(channel))
-  if (sent.problem !== undefined) recordProblemSent(work, channel, sent.problem, outcome.ref)
-  else storeMessageRef(work, channel, sent, isDone ? undefined : (outcome.ref ?? sent.edit))
+  const isFinal = isFinalMessage(outgoing, setup.edits(channel))
+  if (outgoing.problem !== undefined) recordProblemSent(tx, channel, outgoing.problem, outcome.ref)
+  else storeMessageRef(tx, channel, outgoing, isFinal ? undefined : (outcome.ref ?? outgoing.edit))
   const note = outcome.note === undefined ? '.' : `, but only partially: ${outcome.note}`
-  addTimelineEntries(work, sent.incidents, [
-    { kind: 'sent', sentence: `${describeDelivery(sent, setup.edits(channel))} ${channel}${note}` },
+  addTimelineEntries(tx, outgoing.incidents, [
+    { kind: 'sent', sentence: `${describeDelivery(outgoing, setup.edits(channel))} ${channel}${note}` },
   ])
-  for (const merged of sent.merged) mergeCoveredDelivery(work, merged, delivery.id)
+  for (const merged of outgoing.merged) mergeCoveredDelivery(tx, merged, delivery.id)
   // An older message may still show the alert as firing, for example after a reminder or a grouped notification.
-  if (isDone) for (const incident of rows.incidents(sent.incidents)) queueMessageEdits(work, incident, channel)
-  reviewNotification(work, delivery.notification)
+  if (isFinal) for (const incident of rows.incidents(outgoing.incidents)) queueMessageEdits(tx, incident, channel)
+  reviewNotification(tx, delivery.notification)
 }
 
 /** Reports whether a message will never need an edit, because all its alerts are resolved or it was withdrawn. */
@@ -248,7 +250,7 @@ function storeMessageRef(
   { edit, incidents }: OutgoingMessage,
   ref: string | undefined,
 ): void {
-  if (edit !== undefined && edit !== ref) rows.forgetMessage(channel, edit)
+  if (edit !== undefined && edit !== ref) rows.removeMessage(channel, edit)
   if (ref !== undefined) rows.putMessage(channel, ref, incidents, nowMs)
 }
 
@@ -263,17 +265,17 @@ function describeDelivery({ edit, update }: OutgoingMessage, edits: Notifier['ed
  * events would be dropped as duplicates.
  */
 function queueRemainingRecipients(
-  work: AlertTransaction,
+  tx: AlertTransaction,
   delivery: Delivery,
-  sent: OutgoingMessage,
+  outgoing: OutgoingMessage,
   progress: string,
   random: number,
 ): void {
-  const { rows, nowMs } = work
-  const { id: _, lastError: __, ...made } = withoutProgress(delivery)
-  const frozen = JSON.stringify({ ...sent, merged: [] } satisfies OutgoingMessage)
-  const rest = {
-    ...made,
+  const { rows, nowMs } = tx
+  const { id: _, lastError: __, ...baseDelivery } = withoutProgress(delivery)
+  const frozen = JSON.stringify({ ...outgoing, merged: [] } satisfies OutgoingMessage)
+  const retryDelivery = {
+    ...baseDelivery,
     state: 'queued',
     attempts: 0,
     dueMs: nowMs + retryBackoffMs(1, random),
@@ -281,17 +283,21 @@ function queueRemainingRecipients(
     frozen,
   } as const
   rows.insertDelivery(
-    rest,
-    rows.incidents(sent.incidents).map((incident) => newAlertEvent(incident, 'update', nowMs)),
+    retryDelivery,
+    rows.incidents(outgoing.incidents).map((incident) => newAlertEvent(incident, 'update', nowMs)),
   )
 }
 
 /** Removes the incidents that the sent message covered from another delivery that is queued for the same channel. */
-function mergeCoveredDelivery(work: AlertTransaction, { delivery: id, incidents }: MergedDelivery, into: number): void {
-  const { rows } = work
+function mergeCoveredDelivery(
+  tx: AlertTransaction,
+  { delivery: id, incidents }: MergedDelivery,
+  targetId: number,
+): void {
+  const { rows } = tx
   const [other] = rows.deliveries([id])
   if (other?.state !== 'queued' || other.progress !== undefined) return
-  if (rows.removeDeliveryEvents(id, incidents, into) > 0) return
-  rows.updateDelivery({ ...other, state: 'merged', deliveredMs: work.nowMs })
-  reviewNotification(work, other.notification)
+  if (rows.removeDeliveryEvents(id, incidents, targetId) > 0) return
+  rows.updateDelivery({ ...other, state: 'merged', deliveredMs: tx.nowMs })
+  reviewNotification(tx, other.notification)
 }

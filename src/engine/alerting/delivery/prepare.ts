@@ -1,33 +1,33 @@
 import type { AlertEvent, Delivery, Incident } from '../../../core/alert-catalog/types.ts'
+import { computeAlertmanagerState, withRoutingLabels } from '../../../core/alerts/delivery/alertmanager-state.ts'
 import {
+  buildThreadId,
   composeAlertMessage,
   composeProblemMessage,
   describeDeliveryDelay,
   type NotifiedIncident,
-  threadIdOf,
 } from '../../../core/alerts/delivery/compose.ts'
 import {
   canDeliverAsEdit,
-  deliveryPriorityOf,
+  computeDeliveryPriority,
   findMessageToEdit,
   hasOnlyUpdateEvents,
-  incidentsOf,
+  listIncidentIds,
   mostImportantEvents,
 } from '../../../core/alerts/delivery/events.ts'
 import { isPartialRetry, withoutProgress } from '../../../core/alerts/delivery/outcome.ts'
-import { alertmanagerStateOf, withRoutingLabels } from '../../../core/alerts/delivery/states.ts'
 import { isFromWebhook, newAlertEvent } from '../../../core/alerts/incidents/incident.ts'
 import { parseJson } from '../../../core/json.ts'
 import { toProblemAlert } from '../../../core/problems/alerts.ts'
-import { NOTHING_SENT } from '../../../core/problems/notify.ts'
-import { channelRecordOf, type ProblemRecord } from '../../../core/problems/record.ts'
-import { withCommandsMarked, withoutTitle } from '../../../core/problems/words.ts'
+import { stripTitlePrefix, wrapCommandsInBackticks } from '../../../core/problems/format.ts'
+import { EMPTY_CHANNEL_RECORD } from '../../../core/problems/notify.ts'
+import { getChannelRecord, type ProblemRecord } from '../../../core/problems/record.ts'
 import type { Message } from '../../../ports/notifier.ts'
 import { reviewNotification } from '../grouping/notifications.ts'
-import { type AlertTransaction, addTimelineEntries } from '../ledger.ts'
-import { advanceProblem } from '../problems/follow.ts'
-import { membersOf, messageFor, type SentProblem } from '../problems/messages.ts'
-import { recordOfGroup, saveChannel } from '../problems/records.ts'
+import { buildNextProblemMessage, loadProblemMembers, type SentProblem } from '../problems/messages.ts'
+import { findProblemByGroup, saveChannelRecord } from '../problems/records.ts'
+import { advanceProblem } from '../problems/tracker.ts'
+import { type AlertTransaction, addTimelineEntries } from '../transaction-runner.ts'
 import type { AlertEventIdentity } from './direct.ts'
 import type { Relay } from './relay.ts'
 
@@ -65,33 +65,33 @@ const POSTPONE_MS = 1_000
 
 /** Picks the next delivery of a channel, marks it as being sent, and composes its message. */
 export function prepareDelivery(
-  work: AlertTransaction,
+  tx: AlertTransaction,
   channel: string,
-  elsewhere: OtherDeliveryPaths,
+  otherPaths: OtherDeliveryPaths,
 ): PreparedDelivery {
-  const { rows, nowMs } = work
+  const { rows, nowMs } = tx
   const delivery = rows.nextDelivery(channel, nowMs)
   if (delivery === undefined) {
     const dueMs = rows.nextDeliveryMs(channel)
     return { kind: 'idle', dueMs }
   }
-  const begun = partlySentMessage(delivery)
-  if (begun !== undefined) return markSending(work, delivery, begun)
-  const ask = keysToQueryRelayFor(work, delivery, elsewhere)
-  if (ask.length > 0) return { kind: 'ask', keys: ask }
-  if (dropSentElsewhere(work, delivery, elsewhere)) return TRY_AGAIN
+  const partialMessage = parsePartlySentMessage(delivery)
+  if (partialMessage !== undefined) return markSending(tx, delivery, partialMessage)
+  const relayKeys = listRelayQueryKeys(tx, delivery, otherPaths)
+  if (relayKeys.length > 0) return { kind: 'ask', keys: relayKeys }
+  if (dropSentElsewhere(tx, delivery, otherPaths)) return TRY_AGAIN
   const events = rows.deliveryEvents(delivery.id)
-  const problem = problemOf(work, delivery)
-  if (problem !== undefined) return prepareProblemMessage(work, delivery, events, advanceProblem(work, problem))
-  const others = rows
-    .queuedAbout(channel, incidentsOf(events), delivery.id, MAX_MERGED_DELIVERIES)
+  const problem = findDeliveryProblem(tx, delivery)
+  if (problem !== undefined) return prepareProblemMessage(tx, delivery, events, advanceProblem(tx, problem))
+  const otherDeliveries = rows
+    .queuedDeliveriesForIncidents(channel, listIncidentIds(events), delivery.id, MAX_MERGED_DELIVERIES)
     .filter((other) => !isPartialRetry(other))
-  const before = others.find(({ progress }) => progress !== undefined)
-  if (before !== undefined) return postponeAfter(work, delivery, before)
-  const updates = hasOnlyUpdateEvents(events)
+  const blockingDelivery = otherDeliveries.find(({ progress }) => progress !== undefined)
+  if (blockingDelivery !== undefined) return postponeDelivery(tx, delivery, blockingDelivery)
+  const isUpdateOnly = hasOnlyUpdateEvents(events)
   // The edit is unnecessary, because another queued message will show the same changes.
-  if (updates && others.length > 0) return dropDelivery(work, delivery)
-  return prepareMessage(work, delivery, events, others)
+  if (isUpdateOnly && otherDeliveries.length > 0) return dropDelivery(tx, delivery)
+  return prepareMessage(tx, delivery, events, otherDeliveries)
 }
 
 /** Makes the first queued delivery of a channel due now. */
@@ -100,9 +100,9 @@ export function makeFirstDeliveryDue({ rows, nowMs }: AlertTransaction, channel:
   if (first !== undefined && first.dueMs > nowMs) rows.updateDelivery({ ...first, dueMs: nowMs })
 }
 
-function problemOf(work: AlertTransaction, { channel, notification }: Delivery): ProblemRecord | undefined {
-  if (work.setup.site === undefined || !work.setup.isForPeople(channel)) return undefined
-  return recordOfGroup(work, work.rows.notification(notification)?.group)
+function findDeliveryProblem(tx: AlertTransaction, { channel, notification }: Delivery): ProblemRecord | undefined {
+  if (tx.setup.site === undefined || !tx.setup.isHumanFacing(channel)) return undefined
+  return findProblemByGroup(tx, tx.rows.notification(notification)?.group)
 }
 
 /**
@@ -110,40 +110,43 @@ function problemOf(work: AlertTransaction, { channel, notification }: Delivery):
  * without sending anything.
  */
 function prepareProblemMessage(
-  work: AlertTransaction,
+  tx: AlertTransaction,
   delivery: Delivery,
-  all: readonly AlertEvent[],
+  allEvents: readonly AlertEvent[],
   record: ProblemRecord,
 ): PreparedDelivery {
   const { channel } = delivery
-  const events = all.filter(({ kind }) => kind !== 'update')
-  const members = membersOf(work, record)
-  const next = messageFor(work, record, members, channel, events)
-  const lead = members.find(({ incident }) => incident.id === next?.text.lead) ?? members[0]
-  if (next === undefined || lead === undefined) {
-    saveChannel(work, record.key, channel, { ...(channelRecordOf(record, channel) ?? NOTHING_SENT), queued: undefined })
+  const events = allEvents.filter(({ kind }) => kind !== 'update')
+  const members = loadProblemMembers(tx, record)
+  const next = buildNextProblemMessage(tx, record, members, channel, events)
+  const leadMember = members.find(({ incident }) => incident.id === next?.text.leadIncidentId) ?? members[0]
+  if (next === undefined || leadMember === undefined) {
+    saveChannelRecord(tx, record.key, channel, {
+      ...(getChannelRecord(record, channel) ?? EMPTY_CHANNEL_RECORD),
+      queued: undefined,
+    })
     const sentence = `On ${channel}, this alert is grouped under the problem “${record.cause.title}”.`
-    addTimelineEntries(work, incidentsOf(events.filter(({ kind }) => kind !== 'resolved')), [
+    addTimelineEntries(tx, listIncidentIds(events.filter(({ kind }) => kind !== 'resolved')), [
       { kind: 'sent', sentence },
     ])
-    const covered = { state: 'merged', deliveredMs: work.nowMs } as const
-    work.rows.updateDelivery({ ...delivery, ...(events.length > 0 ? covered : { state: 'dropped' }) })
-    reviewNotification(work, delivery.notification)
+    const mergedFields = { state: 'merged', deliveredMs: tx.nowMs } as const
+    tx.rows.updateDelivery({ ...delivery, ...(events.length > 0 ? mergedFields : { state: 'dropped' }) })
+    reviewNotification(tx, delivery.notification)
     return TRY_AGAIN
   }
   const { sending, text } = next
-  const late = sending.how === 'post' ? describeDeliveryDelay(delivery, work.nowMs) : undefined
-  const times = { startsMs: record.cause.sinceMs, endsMs: record.ending?.atMs, nowMs: work.nowMs }
-  const lines = text.lines.map(withCommandsMarked)
-  const thread = threadIdOf((members[0] ?? lead).incident)
-  return markSending(work, delivery, {
+  const late = sending.how === 'post' ? describeDeliveryDelay(delivery, tx.nowMs) : undefined
+  const times = { startsMs: record.cause.sinceMs, endsMs: record.ending?.atMs, nowMs: tx.nowMs }
+  const lines = text.lines.map(wrapCommandsInBackticks)
+  const thread = buildThreadId((members[0] ?? leadMember).incident)
+  return markSending(tx, delivery, {
     message: composeProblemMessage(
       delivery,
-      lead.incident,
+      leadMember.incident,
       { ...text, ...times, lines, thread, late },
-      work.setup.speaker,
+      tx.setup.senderInfo,
     ),
-    incidents: incidentsOf(all),
+    incidents: listIncidentIds(allEvents),
     merged: [],
     problem: { ...sending, key: record.key },
     ...(sending.ref === undefined ? {} : { edit: sending.ref, update: sending.how === 'edit' }),
@@ -151,52 +154,56 @@ function prepareProblemMessage(
 }
 
 function prepareMessage(
-  work: AlertTransaction,
+  tx: AlertTransaction,
   delivery: Delivery,
   events: readonly AlertEvent[],
-  others: readonly Delivery[],
+  otherDeliveries: readonly Delivery[],
 ): PreparedDelivery {
-  const { rows, setup } = work
+  const { rows, setup } = tx
   const { channel } = delivery
-  const incidents = new Set(incidentsOf(events))
-  const merged = others.map((other) => ({ id: other.id, events: rows.deliveryEvents(other.id) }))
-  const all = [...events, ...merged.flatMap((other) => other.events.filter(({ incident }) => incidents.has(incident)))]
-  const shownBy = (incident: number) => rows.messageOf(channel, incident)
-  const edit = setup.edits(channel) !== false && canDeliverAsEdit(all) ? findMessageToEdit(events, shownBy) : undefined
-  if (edit === undefined && hasOnlyUpdateEvents(all)) return dropDelivery(work, delivery)
-  const notified = shownIncidents(work, all, setup.keepsStates(channel))
-  if (notified.length === 0) return dropDelivery(work, delivery)
-  const thread = threadIdOf(threadRootIncident(work, channel, notified))
-  const late = edit === undefined && !delivery.digest ? describeDeliveryDelay(delivery, work.nowMs) : undefined
+  const incidents = new Set(listIncidentIds(events))
+  const merged = otherDeliveries.map((other) => ({ id: other.id, events: rows.deliveryEvents(other.id) }))
+  const allEvents = [
+    ...events,
+    ...merged.flatMap((other) => other.events.filter(({ incident }) => incidents.has(incident))),
+  ]
+  const findMessage = (incident: number) => rows.findPostedMessage(channel, incident)
+  const edit =
+    setup.edits(channel) !== false && canDeliverAsEdit(allEvents) ? findMessageToEdit(events, findMessage) : undefined
+  if (edit === undefined && hasOnlyUpdateEvents(allEvents)) return dropDelivery(tx, delivery)
+  const notified = loadNotifiedIncidents(tx, allEvents, setup.requiresResend(channel))
+  if (notified.length === 0) return dropDelivery(tx, delivery)
+  const thread = buildThreadId(findThreadRootIncident(tx, channel, notified))
+  const late = edit === undefined && !delivery.digest ? describeDeliveryDelay(delivery, tx.nowMs) : undefined
   const message = composeAlertMessage(
     delivery,
-    setup.isForPeople(channel) ? notified.map((each) => formatLikeProblem(work, each)) : notified,
+    setup.isHumanFacing(channel) ? notified.map((entry) => formatLikeProblem(tx, entry)) : notified,
     { thread, late },
-    setup.speaker,
+    setup.senderInfo,
   )
-  return markSending(work, delivery, {
+  return markSending(tx, delivery, {
     message,
     incidents: notified.map(({ incident }) => incident.id),
     merged: [
       ...merged.map((other) => ({
         delivery: other.id,
-        incidents: incidentsOf(other.events).filter((incident) => incidents.has(incident)),
+        incidents: listIncidentIds(other.events).filter((incident) => incidents.has(incident)),
       })),
-      ...includedResolutions(work, delivery, all, notified),
+      ...recordIncludedResolutions(tx, delivery, allEvents, notified),
     ],
-    ...(edit === undefined ? {} : { edit, update: hasOnlyUpdateEvents(all) }),
+    ...(edit === undefined ? {} : { edit, update: hasOnlyUpdateEvents(allEvents) }),
   })
 }
 
 /** Formats a standalone built-in alert like any other problem notification. */
-function formatLikeProblem({ setup, nowMs }: AlertTransaction, shown: NotifiedIncident): NotifiedIncident {
-  const { incident } = shown
-  if (incident.source !== 'own') return shown
+function formatLikeProblem({ setup, nowMs }: AlertTransaction, entry: NotifiedIncident): NotifiedIncident {
+  const { incident } = entry
+  if (incident.source !== 'own') return entry
   const { summary, description } = toProblemAlert(incident, setup.site?.())
   return {
-    ...shown,
+    ...entry,
     incident: { ...incident, annotations: { ...incident.annotations, summary, description } },
-    problem: { lines: [withCommandsMarked(withoutTitle(description, summary))], asOfMs: nowMs },
+    problem: { lines: [wrapCommandsInBackticks(stripTitlePrefix(description, summary))], asOfMs: nowMs },
   }
 }
 
@@ -204,42 +211,47 @@ function formatLikeProblem({ setup, nowMs }: AlertTransaction, shown: NotifiedIn
  * Records which incidents a message shows as resolved because they ended while it was queued. Their resolutions are
  * treated like a merged delivery, so that they are not sent a second time.
  */
-function includedResolutions(
+function recordIncludedResolutions(
   { rows, nowMs }: AlertTransaction,
   delivery: Delivery,
   events: readonly AlertEvent[],
   notified: readonly NotifiedIncident[],
 ): readonly MergedDelivery[] {
-  const ends = notified
+  const resolutionEvents = notified
     .filter(({ incident }) => incident.status === 'resolved')
     .map(({ incident }) => newAlertEvent(incident, 'resolved', incident.endsMs ?? incident.updatedMs))
     .filter(({ key }) => !events.some((event) => event.key === key))
-  if (ends.length === 0) return []
+  if (resolutionEvents.length === 0) return []
   const { id: _, lastError: __, ...rest } = withoutProgress(delivery)
-  const priority = deliveryPriorityOf([{ kind: 'resolved', severity: delivery.severity }], false)
-  const end = rows.insertDelivery({ ...rest, priority, state: 'queued', dueMs: nowMs, attempts: 0, plain: false }, ends)
-  return end === undefined ? [] : [{ delivery: end.id, incidents: incidentsOf(ends) }]
+  const priority = computeDeliveryPriority([{ kind: 'resolved', severity: delivery.severity }], false)
+  const resolutionDelivery = rows.insertDelivery(
+    { ...rest, priority, state: 'queued', dueMs: nowMs, attempts: 0, plain: false },
+    resolutionEvents,
+  )
+  return resolutionDelivery === undefined
+    ? []
+    : [{ delivery: resolutionDelivery.id, incidents: listIncidentIds(resolutionEvents) }]
 }
 
-function shownIncidents(
+function loadNotifiedIncidents(
   { rows }: AlertTransaction,
   events: readonly AlertEvent[],
-  asStates: boolean,
+  isStatefulChannel: boolean,
 ): readonly NotifiedIncident[] {
-  const shown = mostImportantEvents(events)
-  const incidents = new Map(rows.incidents(incidentsOf(shown)).map((incident) => [incident.id, incident]))
-  return shown.flatMap(({ incident: id, kind }): NotifiedIncident[] => {
+  const mainEvents = mostImportantEvents(events)
+  const incidents = new Map(rows.incidents(listIncidentIds(mainEvents)).map((incident) => [incident.id, incident]))
+  return mainEvents.flatMap(({ incident: id, kind }): NotifiedIncident[] => {
     const incident = incidents.get(id)
     if (incident === undefined) return []
     const folded = incident.status === 'firing' ? rows.countInhibitedBy(id) : 0
-    const state = asStates ? alertmanagerStateOf(incident, events) : undefined
-    if (asStates && state === undefined && firesAgain(rows, incident)) return []
-    const story = rows.timeline(id, MAX_TIMELINE_ENTRIES)
+    const state = isStatefulChannel ? computeAlertmanagerState(incident, events) : undefined
+    if (isStatefulChannel && state === undefined && isFiringAgain(rows, incident)) return []
+    const timeline = rows.timeline(id, MAX_TIMELINE_ENTRIES)
     return [
       {
-        incident: asStates ? withRoutingLabels(incident) : incident,
+        incident: isStatefulChannel ? withRoutingLabels(incident) : incident,
         event: kind,
-        story,
+        story: timeline,
         folded,
         state,
       },
@@ -251,7 +263,7 @@ function shownIncidents(
  * Reports whether a resolved alert is firing again. On a channel that tracks alert state, such as Alertmanager, sending
  * the old resolution would end the new alert.
  */
-function firesAgain(rows: AlertTransaction['rows'], { id, status, fingerprint }: Incident): boolean {
+function isFiringAgain(rows: AlertTransaction['rows'], { id, status, fingerprint }: Incident): boolean {
   const last = status === 'resolved' ? rows.lastIncident(fingerprint) : undefined
   return last !== undefined && last.id !== id && last.status === 'firing' && last.told
 }
@@ -260,33 +272,33 @@ function firesAgain(rows: AlertTransaction['rows'], { id, status, fingerprint }:
  * Returns the incident that identifies the message thread. It is the oldest one in any earlier message about these
  * incidents, so that the thread stays the same as alerts are added and resolved.
  */
-function threadRootIncident({ rows }: AlertTransaction, channel: string, notified: readonly NotifiedIncident[]) {
+function findThreadRootIncident({ rows }: AlertTransaction, channel: string, notified: readonly NotifiedIncident[]) {
   const ids = notified.flatMap(({ incident }) => [
     incident.id,
-    ...(rows.messageOf(channel, incident.id)?.incidents ?? []),
+    ...(rows.findPostedMessage(channel, incident.id)?.incidents ?? []),
   ])
   const first = notified[0]?.incident
   return rows.incidents([Math.min(...ids)])[0] ?? first ?? { fingerprint: 'none', startsMs: 0 }
 }
 
-function markSending(work: AlertTransaction, delivery: Delivery, sent: OutgoingMessage): PreparedDelivery {
+function markSending(tx: AlertTransaction, delivery: Delivery, outgoing: OutgoingMessage): PreparedDelivery {
   const next: Delivery = { ...delivery, state: 'sending', attempts: delivery.attempts + 1 }
-  work.rows.updateDelivery(next)
-  return { kind: 'send', delivery: next, sent }
+  tx.rows.updateDelivery(next)
+  return { kind: 'send', delivery: next, sent: outgoing }
 }
 
 /** Postpones a delivery until a partly sent message about the same incidents is complete. */
-function postponeAfter(work: AlertTransaction, delivery: Delivery, before: Delivery): PreparedDelivery {
-  work.rows.updateDelivery({ ...delivery, dueMs: Math.max(before.dueMs, work.nowMs) + POSTPONE_MS })
+function postponeDelivery(tx: AlertTransaction, delivery: Delivery, blockingDelivery: Delivery): PreparedDelivery {
+  tx.rows.updateDelivery({ ...delivery, dueMs: Math.max(blockingDelivery.dueMs, tx.nowMs) + POSTPONE_MS })
   return TRY_AGAIN
 }
 
-function dropDelivery(work: AlertTransaction, delivery: Delivery): PreparedDelivery {
-  work.rows.updateDelivery({ ...delivery, state: 'dropped' })
+function dropDelivery(tx: AlertTransaction, delivery: Delivery): PreparedDelivery {
+  tx.rows.updateDelivery({ ...delivery, state: 'dropped' })
   return TRY_AGAIN
 }
 
-function partlySentMessage({ frozen, progress }: Delivery): OutgoingMessage | undefined {
+function parsePartlySentMessage({ frozen, progress }: Delivery): OutgoingMessage | undefined {
   if (frozen === undefined || progress === undefined) return undefined
   return parseJson(frozen) as OutgoingMessage | undefined
 }
@@ -298,75 +310,75 @@ export type OtherDeliveryPaths = {
    * Reports whether an event was sent from memory while the store was not writable. If it was not, the caller becomes
    * responsible for sending it.
    */
-  readonly sentDirectly: (channel: string, fact: AlertEventIdentity) => boolean
+  readonly wasSentDirectly: (channel: string, event: AlertEventIdentity) => boolean
 }
 
 /** A delivery this old was probably delayed by an outage, so the other relay may have sent it already. */
 const RELAY_RECHECK_AGE_MS = 60_000
 
 /** Returns the keys of the events that the other relay must be asked about before they are sent. */
-function keysToQueryRelayFor(
-  work: AlertTransaction,
+function listRelayQueryKeys(
+  tx: AlertTransaction,
   delivery: Delivery,
   { relay }: OtherDeliveryPaths,
 ): readonly string[] {
-  return delayedWebhookEvents(work, delivery, relay)
+  return listDelayedWebhookEvents(tx, delivery, relay)
     .filter(({ key }) => relay.verdict(key) === 'ask' || relay.verdict(key) === 'asking')
     .map(({ key }) => key)
 }
 
 /** Removes the events that were already sent by another path. Returns true if nothing is left to send. */
-function dropSentElsewhere(work: AlertTransaction, delivery: Delivery, elsewhere: OtherDeliveryPaths): boolean {
-  const { rows } = work
-  const { relay, sentDirectly } = elsewhere
+function dropSentElsewhere(tx: AlertTransaction, delivery: Delivery, otherPaths: OtherDeliveryPaths): boolean {
+  const { rows } = tx
+  const { relay, wasSentDirectly: sentDirectly } = otherPaths
   const events = rows.deliveryEvents(delivery.id)
-  const byOther = new Set(
-    delayedWebhookEvents(work, delivery, relay)
+  const relayedKeys = new Set(
+    listDelayedWebhookEvents(tx, delivery, relay)
       .filter(({ key }) => relay.verdict(key) === 'delivered')
       .map(({ key }) => key),
   )
-  const incidents = new Map(rows.incidents(incidentsOf(events)).map((incident) => [incident.id, incident]))
-  const isDirect = ({ incident: id, kind }: AlertEvent) => {
+  const incidents = new Map(rows.incidents(listIncidentIds(events)).map((incident) => [incident.id, incident]))
+  const wasSentDirectly = ({ incident: id, kind }: AlertEvent) => {
     const incident = incidents.get(id)
     return incident !== undefined && sentDirectly(delivery.channel, { ...incident, kind })
   }
-  const directly = new Set(events.filter(isDirect).map(({ key }) => key))
-  if (byOther.size + directly.size === 0) return false
-  const notified = incidentsOf(events).filter((incident) =>
-    events.every((event) => event.incident !== incident || byOther.has(event.key) || directly.has(event.key)),
+  const directKeys = new Set(events.filter(wasSentDirectly).map(({ key }) => key))
+  if (relayedKeys.size + directKeys.size === 0) return false
+  const notified = listIncidentIds(events).filter((incident) =>
+    events.every((event) => event.incident !== incident || relayedKeys.has(event.key) || directKeys.has(event.key)),
   )
   if (notified.length === 0) return false
-  addTimelineEntries(work, notified, [
-    { kind: 'sent', sentence: describeSentElsewhere(delivery.channel, byOther.size > 0) },
+  addTimelineEntries(tx, notified, [
+    { kind: 'sent', sentence: describeSentElsewhere(delivery.channel, relayedKeys.size > 0) },
   ])
-  if (notified.length < incidentsOf(events).length) {
+  if (notified.length < listIncidentIds(events).length) {
     rows.removeDeliveryEvents(delivery.id, notified)
     return false
   }
-  const state = byOther.size > 0 ? 'dropped' : 'delivered'
-  rows.updateDelivery({ ...delivery, state, ...(state === 'delivered' ? { deliveredMs: work.nowMs } : {}) })
-  reviewNotification(work, delivery.notification)
+  const state = relayedKeys.size > 0 ? 'dropped' : 'delivered'
+  rows.updateDelivery({ ...delivery, state, ...(state === 'delivered' ? { deliveredMs: tx.nowMs } : {}) })
+  reviewNotification(tx, delivery.notification)
   return true
 }
 
-function describeSentElsewhere(channel: string, byOther: boolean): string {
-  return byOther
+function describeSentElsewhere(channel: string, wasRelayed: boolean): string {
+  return wasRelayed
     ? `The other relay already delivered this alert, so it was not sent to ${channel}.`
     : `Delivered by ${channel} while the state database was not writable.`
 }
 
-function delayedWebhookEvents(
+function listDelayedWebhookEvents(
   { rows, nowMs }: AlertTransaction,
   delivery: Delivery,
   relay: Relay,
 ): readonly AlertEvent[] {
   if (!relay.hasPeer || nowMs - delivery.createdMs < RELAY_RECHECK_AGE_MS) return []
   const events = rows.deliveryEvents(delivery.id).filter(({ kind }) => kind !== 'update')
-  const fromHooks = new Set(
+  const webhookIncidentIds = new Set(
     rows
-      .incidents(incidentsOf(events))
+      .incidents(listIncidentIds(events))
       .filter(isFromWebhook)
       .map(({ id }) => id),
   )
-  return events.filter(({ incident }) => fromHooks.has(incident))
+  return events.filter(({ incident }) => webhookIncidentIds.has(incident))
 }

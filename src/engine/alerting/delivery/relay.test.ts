@@ -1,18 +1,18 @@
 import { describe, expect, test } from 'vitest'
-import type { RelayAnswer, RelayPeer } from '../../../ports/relay-peer.ts'
-import { AlertBench, BenchClock } from '../../testing/alert-bench.ts'
-import { refusedWith } from '../../testing/alert-channel.ts'
+import type { RelayPeer, RelayResponse } from '../../../ports/relay-peer.ts'
+import { fakeSendFailure } from '../../testing/alert-channel.ts'
+import { AlertHarness, SkewableClock } from '../../testing/alert-harness.ts'
 import { alertUpdate, HOUR, MINUTE } from '../../testing/alert-samples.ts'
 
-const NO_ANSWER: RelayAnswer = { ok: false, code: 'unreachable', sentence: 'no' }
+const NO_ANSWER: RelayResponse = { ok: false, code: 'unreachable', sentence: 'no' }
 const hooked = (name: string, more = {}) => alertUpdate(name, { source: 'alertmanager', ...more })
 
 /** A fake of the other relay, which responds as the test specifies. */
 class Peer implements RelayPeer {
   asked: string[][] = []
-  answer: (keys: readonly string[]) => RelayAnswer | Promise<RelayAnswer> = () => NO_ANSWER
+  answer: (keys: readonly string[]) => RelayResponse | Promise<RelayResponse> = () => NO_ANSWER
 
-  async ask(keys: readonly string[]): Promise<RelayAnswer> {
+  async ask(keys: readonly string[]): Promise<RelayResponse> {
     this.asked.push([...keys])
     return this.answer(keys)
   }
@@ -28,7 +28,7 @@ describe('the second relay', () => {
   test('the second relay drops an event that the first has delivered, and records that', async () => {
     const peer = new Peer()
     peer.answer = all('delivered')
-    const bench = await new AlertBench({ peer, policy: second }).start()
+    const bench = await new AlertHarness({ peer, policy: second }).start()
     await bench.take(hooked('HostDown'))
     await bench.pass(HOUR)
     expect(bench.channel('chat').received).toEqual([])
@@ -53,7 +53,7 @@ describe('the second relay', () => {
   ])('after its wait, the second relay delivers an event that the first %s', async (_, answer) => {
     const peer = new Peer()
     peer.answer = answer
-    const bench = await new AlertBench({ peer, policy: second }).start()
+    const bench = await new AlertHarness({ peer, policy: second }).start()
     await bench.take(hooked('HostDown'))
     await bench.pass(29_000)
     expect(bench.channel('chat').received).toEqual([])
@@ -64,7 +64,7 @@ describe('the second relay', () => {
 
   test('the second relay does not keep querying an unresponsive peer', async () => {
     const peer = new Peer()
-    const bench = await new AlertBench({ peer, policy: second }).start()
+    const bench = await new AlertHarness({ peer, policy: second }).start()
     for (let index = 0; index < 20; index += 1) await bench.take(hooked(`Alert${index}`))
     await bench.pass(35_000)
     expect(bench.channel('chat').received).toHaveLength(20)
@@ -75,7 +75,7 @@ describe('the second relay', () => {
   test('own alerts are not delayed by a pending query to the other relay', async () => {
     const peer = new Peer()
     peer.answer = () => new Promise(() => undefined)
-    const bench = await new AlertBench({ peer, policy: second }).start()
+    const bench = await new AlertHarness({ peer, policy: second }).start()
     await bench.take(hooked('Hooked'))
     await bench.pass(30_000)
     await bench.take(alertUpdate('Own', { severity: 'info' }))
@@ -87,7 +87,7 @@ describe('the second relay', () => {
     const peer = new Peer()
     peer.answer = all('delivered')
     const quietHours = { fromMinute: 22 * 60, toMinute: 7 * 60 }
-    const bench = await new AlertBench({ peer, policy: { ...second, quietHours } }).start()
+    const bench = await new AlertHarness({ peer, policy: { ...second, quietHours } }).start()
     await bench.take(hooked('Disk', { severity: 'warning' }))
     await bench.pass(9 * HOUR)
     expect(peer.asked).toHaveLength(1)
@@ -98,7 +98,7 @@ describe('the second relay', () => {
   test('both relays use the same key for a reminder', async () => {
     const peer = new Peer()
     peer.answer = all('delivered')
-    const bench = await new AlertBench({ peer, policy: { ...second, remindEveryMs: 4 * HOUR } }).start()
+    const bench = await new AlertHarness({ peer, policy: { ...second, remindEveryMs: 4 * HOUR } }).start()
     const startsMs = bench.wallMs - 1_234
     await bench.take(hooked('HostDown', { startsMs }))
     await bench.pass(5 * HOUR)
@@ -111,8 +111,8 @@ describe('the second relay', () => {
 describe('a relay that was down, or whose channel was', () => {
   test('a relay queries its peer before an old delivery and skips what the peer has delivered', async () => {
     const peer = new Peer()
-    const bench = await new AlertBench({ peer }).start()
-    bench.channel('chat').answer = () => refusedWith('unreachable')
+    const bench = await new AlertHarness({ peer }).start()
+    bench.channel('chat').answer = () => fakeSendFailure('unreachable')
     await bench.take(hooked('HostDown'), alertUpdate('Own'))
     await bench.pass(10 * MINUTE)
     peer.answer = all('delivered')
@@ -128,8 +128,8 @@ describe('a relay that was down, or whose channel was', () => {
 
   test('a relay delivers the rest of a message without the events that its peer has delivered', async () => {
     const peer = new Peer()
-    const bench = await new AlertBench({ peer, policy: { groupBy: [] } }).start()
-    bench.channel('chat').answer = () => refusedWith('unreachable')
+    const bench = await new AlertHarness({ peer, policy: { groupBy: [] } }).start()
+    bench.channel('chat').answer = () => fakeSendFailure('unreachable')
     await bench.take(hooked('A'), hooked('B', { startsMs: 2_000 }))
     await bench.pass(10 * MINUTE)
     peer.answer = (keys) => ({
@@ -144,7 +144,7 @@ describe('a relay that was down, or whose channel was', () => {
 })
 
 test('the other relay can query the delivery state of events', async () => {
-  const bench = await new AlertBench({ policy: { groupWaitMs: 30_000 } }).start()
+  const bench = await new AlertHarness({ policy: { groupWaitMs: 30_000 } }).start()
   await bench.take(hooked('HostDown'))
   const key = `${bench.incident('HostDown').fingerprint}:firing:1000`
   expect(bench.path.relayStates([key, 'x:firing:1'])).toEqual({ [key]: 'held', 'x:firing:1': 'unknown' })
@@ -156,14 +156,14 @@ test('the other relay can query the delivery state of events', async () => {
 })
 
 test('two running relays deliver a webhook alert only once', async () => {
-  const clock = new BenchClock()
-  const first: { bench?: AlertBench } = {}
+  const clock = new SkewableClock()
+  const first: { bench?: AlertHarness } = {}
   const askFirst: RelayPeer = {
     ask: async (keys) => ({ ok: true, states: first.bench?.path.relayStates(keys) ?? {} }),
   }
-  const a = await new AlertBench({ clock }).start()
+  const a = await new AlertHarness({ clock }).start()
   first.bench = a
-  const b = await new AlertBench({ clock, peer: askFirst, policy: second }).start()
+  const b = await new AlertHarness({ clock, peer: askFirst, policy: second }).start()
   for (const status of ['firing', 'resolved'] as const) {
     await Promise.all([
       a.path.accept([hooked('HostDown', { status })]),

@@ -1,5 +1,5 @@
 import type { Clock } from '../../../ports/clock.ts'
-import type { EventDeliveryState, RelayAnswer, RelayPeer } from '../../../ports/relay-peer.ts'
+import type { EventDeliveryState, RelayPeer, RelayResponse } from '../../../ports/relay-peer.ts'
 
 /**
  * The next step for an alert event: query the other relay (`ask`), wait for its response (`asking`), skip the event
@@ -13,9 +13,9 @@ const NO_REPLY_PAUSE_MS = 30_000
 /** A cached response expires after this time. */
 const CACHE_TTL_MS = 60_000
 const MAX_KEYS_PER_QUERY = 200
-const MAX_CACHED_ANSWERS = 5_000
+const MAX_CACHED_RESPONSES = 5_000
 
-type CachedRelayAnswer = { readonly delivered: boolean; readonly atMs: number }
+type CachedRelayResponse = { readonly delivered: boolean; readonly atMs: number }
 
 /**
  * Queries the other relay and caches its responses. If there is no other relay or a query fails, events are delivered
@@ -24,7 +24,7 @@ type CachedRelayAnswer = { readonly delivered: boolean; readonly atMs: number }
 export class Relay {
   readonly #clock: Clock
   readonly #closing: AbortSignal
-  readonly #cachedAnswers = new Map<string, CachedRelayAnswer>()
+  readonly #cachedResponses = new Map<string, CachedRelayResponse>()
   readonly #queriesInFlight = new Map<string, Promise<void>>()
   #peer: RelayPeer | undefined
   #skipUntilMs = Number.NEGATIVE_INFINITY
@@ -52,8 +52,8 @@ export class Relay {
   verdict(key: string): RelayVerdict {
     if (this.#queriesInFlight.has(key)) return 'asking'
     const nowMs = this.#clock.now().monoMs
-    const known = this.#cachedAnswers.get(key)
-    if (known !== undefined && nowMs - known.atMs < CACHE_TTL_MS) return known.delivered ? 'delivered' : 'deliver'
+    const cached = this.#cachedResponses.get(key)
+    if (cached !== undefined && nowMs - cached.atMs < CACHE_TTL_MS) return cached.delivered ? 'delivered' : 'deliver'
     return this.#peer === undefined || nowMs < this.#skipUntilMs ? 'deliver' : 'ask'
   }
 
@@ -62,14 +62,14 @@ export class Relay {
    * Never rejects.
    */
   async ask(keys: readonly string[]): Promise<void> {
-    const wanted = [...new Set(keys)]
-    const fresh = wanted.filter((key) => !this.#queriesInFlight.has(key))
-    for (let at = 0; at < fresh.length; at += MAX_KEYS_PER_QUERY) {
-      const part = fresh.slice(at, at + MAX_KEYS_PER_QUERY)
-      const answered = this.#queryAndCache(part)
-      for (const key of part) this.#queriesInFlight.set(key, answered)
+    const uniqueKeys = [...new Set(keys)]
+    const newKeys = uniqueKeys.filter((key) => !this.#queriesInFlight.has(key))
+    for (let offset = 0; offset < newKeys.length; offset += MAX_KEYS_PER_QUERY) {
+      const batch = newKeys.slice(offset, offset + MAX_KEYS_PER_QUERY)
+      const query = this.#queryAndCache(batch)
+      for (const key of batch) this.#queriesInFlight.set(key, query)
     }
-    await Promise.all(wanted.map((key) => this.#queriesInFlight.get(key)))
+    await Promise.all(uniqueKeys.map((key) => this.#queriesInFlight.get(key)))
   }
 
   async #queryAndCache(keys: readonly string[]): Promise<void> {
@@ -77,12 +77,12 @@ export class Relay {
     const atMs = this.#clock.now().monoMs
     for (const key of keys) {
       this.#queriesInFlight.delete(key)
-      this.#cachedAnswers.delete(key)
-      this.#cachedAnswers.set(key, { delivered: states?.[key] === 'delivered', atMs })
+      this.#cachedResponses.delete(key)
+      this.#cachedResponses.set(key, { delivered: states?.[key] === 'delivered', atMs })
     }
-    for (const key of this.#cachedAnswers.keys()) {
-      if (this.#cachedAnswers.size <= MAX_CACHED_ANSWERS) break
-      this.#cachedAnswers.delete(key)
+    for (const key of this.#cachedResponses.keys()) {
+      if (this.#cachedResponses.size <= MAX_CACHED_RESPONSES) break
+      this.#cachedResponses.delete(key)
     }
   }
 
@@ -91,24 +91,26 @@ export class Relay {
     await undefined
     const peer = this.#peer
     if (peer === undefined || this.#clock.now().monoMs < this.#skipUntilMs) return undefined
-    const answer = await this.#queryWithTimeout(peer, keys)
-    if (answer.ok) return answer.states
+    const response = await this.#queryWithTimeout(peer, keys)
+    if (response.ok) return response.states
     this.#skipUntilMs = this.#clock.now().monoMs + NO_REPLY_PAUSE_MS
     return undefined
   }
 
-  async #queryWithTimeout(peer: RelayPeer, keys: readonly string[]): Promise<RelayAnswer> {
-    const ended = new AbortController()
-    const giveUp = AbortSignal.any([ended.signal, this.#closing])
-    const late = this.#clock.sleep(RESPONSE_TIMEOUT_MS * this.#clock.pace, giveUp).then((): RelayAnswer => NO_ANSWER)
+  async #queryWithTimeout(peer: RelayPeer, keys: readonly string[]): Promise<RelayResponse> {
+    const cleanup = new AbortController()
+    const signal = AbortSignal.any([cleanup.signal, this.#closing])
+    const timeout = this.#clock
+      .sleep(RESPONSE_TIMEOUT_MS * this.#clock.pace, signal)
+      .then((): RelayResponse => NO_RESPONSE)
     try {
-      return await Promise.race([peer.ask(keys, giveUp), late])
+      return await Promise.race([peer.ask(keys, signal), timeout])
     } catch {
-      return NO_ANSWER
+      return NO_RESPONSE
     } finally {
-      ended.abort()
+      cleanup.abort()
     }
   }
 }
 
-const NO_ANSWER: RelayAnswer = { ok: false, code: 'timeout', sentence: 'The other relay did not respond.' }
+const NO_RESPONSE: RelayResponse = { ok: false, code: 'timeout', sentence: 'The other relay did not respond.' }

@@ -1,10 +1,10 @@
 import { describe, expect, test } from 'vitest'
-import { AlertBench } from '../../testing/alert-bench.ts'
+import { AlertHarness } from '../../testing/alert-harness.ts'
 import { alertUpdate } from '../../testing/alert-samples.ts'
 
 describe('a process that ends', () => {
   test('stopping completes the message in flight and sends no further one', async () => {
-    const bench = await new AlertBench().start()
+    const bench = await new AlertHarness().start()
     let arrive: () => void = () => undefined
     bench.channel('chat').answer = () => new Promise((resolve) => (arrive = () => resolve(undefined)))
     await bench.path.accept([alertUpdate('One'), alertUpdate('Two')])
@@ -15,40 +15,40 @@ describe('a process that ends', () => {
     await bench.pass(0)
     await stopped
     expect(bench.channel('chat').received).toEqual(['firing One'])
-    const next = await new AlertBench({ store: bench.store, clock: bench.clock }).start()
+    const next = await new AlertHarness({ store: bench.store, clock: bench.clock }).start()
     await next.pass(1_000)
     expect(next.channel('chat').received).toEqual(['firing Two'])
     await next.stop()
   })
 
   test('stopping abandons a message after the timeout, and the next process sends it', async () => {
-    const bench = await new AlertBench().start()
+    const bench = await new AlertHarness().start()
     bench.channel('chat').answer = () => new Promise(() => undefined)
     await bench.take(alertUpdate('HostDown'))
     await bench.stop()
     expect(bench.path.deliveries({ limit: 9 })).toMatchObject([{ state: 'queued', attempts: 1 }])
-    const next = await new AlertBench({ store: bench.store, clock: bench.clock }).start()
+    const next = await new AlertHarness({ store: bench.store, clock: bench.clock }).start()
     await next.pass(1_000)
     expect(next.channel('chat').received).toEqual(['firing HostDown'])
     await next.stop()
   })
 
   test('stopping waits only a few seconds for an unresponsive service and logs its name', async () => {
-    const bench = await new AlertBench().start()
+    const bench = await new AlertHarness().start()
     bench.channel('chat').answer = () => new Promise(() => undefined)
     await bench.take(alertUpdate('HostDown'))
     const stopped = bench.path.stop(new AbortController().signal)
     await bench.pass(5_000)
     await stopped
     expect(bench.path.deliveries({ limit: 9 })).toMatchObject([{ state: 'queued', attempts: 1 }])
-    expect(bench.logged.at(-1)).toContain('No reply from chat')
+    expect(bench.logMessages.at(-1)).toContain('No reply from chat')
   })
 
   test('after a crash, the next process sends the message that was in flight', async () => {
-    const bench = await new AlertBench().start()
+    const bench = await new AlertHarness().start()
     bench.channel('chat').answer = () => new Promise(() => undefined)
     await bench.take(alertUpdate('HostDown'))
-    const next = await new AlertBench({ store: bench.store, clock: bench.clock }).start()
+    const next = await new AlertHarness({ store: bench.store, clock: bench.clock }).start()
     await next.pass(1_000)
     expect(next.channel('chat').received).toEqual(['firing HostDown'])
     await next.stop()

@@ -1,20 +1,20 @@
 import { describe, expect, test } from 'vitest'
-import { AlertBench, type BenchOptions } from '../../testing/alert-bench.ts'
-import { refusedWith } from '../../testing/alert-channel.ts'
+import { fakeSendFailure } from '../../testing/alert-channel.ts'
+import { AlertHarness, type AlertHarnessOptions } from '../../testing/alert-harness.ts'
 import { alertUpdate, channelPolicy, HOUR, MINUTE, receiverPolicy } from '../../testing/alert-samples.ts'
 
 const CHANNELS = ['chat', 'mail', 'phone'].map((name) => channelPolicy(name))
 const CHAIN = [['chat'], ['mail'], ['phone']]
 
-function bench(more: Parameters<typeof receiverPolicy>[1] = {}, options: BenchOptions = {}) {
+function bench(more: Parameters<typeof receiverPolicy>[1] = {}, options: AlertHarnessOptions = {}) {
   const policy = {
     channels: CHANNELS,
     receivers: [receiverPolicy('all', { chain: CHAIN, ...more })],
     ...options.policy,
   }
-  return new AlertBench({ ...options, policy }).start()
+  return new AlertHarness({ ...options, policy }).start()
 }
-const counts = (of: AlertBench) => ['chat', 'mail', 'phone'].map((name) => of.channel(name).received.length)
+const counts = (of: AlertHarness) => ['chat', 'mail', 'phone'].map((name) => of.channel(name).received.length)
 
 describe('a chain', () => {
   test('escalation ends at the channel that delivers the message', async () => {
@@ -27,8 +27,8 @@ describe('a chain', () => {
 
   test('escalation continues step by step until a delivery is confirmed', async () => {
     const site = await bench()
-    site.channel('chat').answer = () => refusedWith('unreachable')
-    site.channel('mail').answer = () => refusedWith('server-error')
+    site.channel('chat').answer = () => fakeSendFailure('unreachable')
+    site.channel('mail').answer = () => fakeSendFailure('server-error')
     await site.take(alertUpdate('HostDown'))
     await site.pass(4 * MINUTE)
     expect(site.channel('mail').requests).toHaveLength(0)
@@ -43,7 +43,7 @@ describe('a chain', () => {
 
   test('a permanent rejection escalates to the next step at once', async () => {
     const site = await bench()
-    site.channel('chat').answer = () => refusedWith('not-found', { advice: 'never' })
+    site.channel('chat').answer = () => fakeSendFailure('not-found', { retryAdvice: 'never' })
     await site.take(alertUpdate('HostDown'))
     expect(counts(site)).toEqual([0, 1, 0])
     expect(site.path.deliveries({ states: ['dead'], limit: 9 })).toMatchObject([
@@ -72,7 +72,7 @@ describe('a chain', () => {
 
   test('a resolution goes to every channel that was notified of the alert', async () => {
     const site = await bench()
-    site.channel('chat').answer = () => refusedWith('unreachable')
+    site.channel('chat').answer = () => fakeSendFailure('unreachable')
     await site.take(alertUpdate('HostDown'))
     await site.pass(6 * MINUTE)
     await site.take(alertUpdate('HostDown', { status: 'resolved' }))
@@ -90,7 +90,7 @@ describe('a chain', () => {
 
   test('an alert that is already resolved does not escalate as two separate messages', async () => {
     const site = await bench()
-    site.channel('chat').answer = () => refusedWith('unreachable')
+    site.channel('chat').answer = () => fakeSendFailure('unreachable')
     await site.take(alertUpdate('HostDown', { severity: 'warning' }))
     await site.pass(MINUTE)
     await site.take(alertUpdate('HostDown', { severity: 'critical' }))
@@ -111,7 +111,7 @@ describe('a chain', () => {
     await site.take(alertUpdate('HostDown'))
     await site.pass(HOUR)
     expect(counts(site)).toEqual([1, 0, 0])
-    site.channel('chat').answer = () => refusedWith('unreachable')
+    site.channel('chat').answer = () => fakeSendFailure('unreachable')
     await site.take(alertUpdate('Disk'))
     await site.pass(6 * MINUTE)
     expect(counts(site)).toEqual([1, 0, 1])
@@ -198,7 +198,7 @@ describe('an acknowledgement', () => {
 
   test('no reminder is sent for an alert that has not been delivered yet', async () => {
     const site = await bench({}, { policy: { remindEveryMs: 4 * HOUR } })
-    for (const name of ['chat', 'mail', 'phone']) site.channel(name).answer = () => refusedWith('unreachable')
+    for (const name of ['chat', 'mail', 'phone']) site.channel(name).answer = () => fakeSendFailure('unreachable')
     await site.take(alertUpdate('HostDown', { startsMs: site.wallMs }))
     await site.pass(13 * HOUR)
     expect(site.path.deliveries({ limit: 99 })).toHaveLength(3)

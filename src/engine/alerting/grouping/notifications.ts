@@ -9,24 +9,24 @@ import type {
 } from '../../../core/alert-catalog/types.ts'
 import {
   type EscalationTarget,
-  escalationTargetsOf,
   lastImmediateEscalationStep,
+  listEscalationTargets,
   nextEscalationAction,
   nextEscalationStep,
-} from '../../../core/alerts/delivery/chain.ts'
+} from '../../../core/alerts/delivery/escalation.ts'
 import {
   chunkEventsByIncident,
-  deliveryPriorityOf,
-  incidentsOf,
-  isWorthNotifying,
+  computeDeliveryPriority,
+  isEventRelevant,
+  listIncidentIds,
   URGENT_PRIORITY,
 } from '../../../core/alerts/delivery/events.ts'
 import { toDeadLetter } from '../../../core/alerts/delivery/outcome.ts'
 import { eventKey, highestSeverity, markNotified, newAlertEvent } from '../../../core/alerts/incidents/incident.ts'
 import type { ReceiverPolicy } from '../../../core/alerts/policy.ts'
-import { durationText, list } from '../../../core/phrase.ts'
-import { type AlertTransaction, addTimelineEntries } from '../ledger.ts'
+import { formatDurationText, formatList } from '../../../core/format.ts'
 import { withProblemAcknowledged } from '../problems/records.ts'
+import { type AlertTransaction, addTimelineEntries } from '../transaction-runner.ts'
 
 // A notification sends a group of alert events along a receiver's escalation chain. It queues a delivery for each
 // channel of the current step, and is re-evaluated whenever a delivery ends or the step times out.
@@ -35,58 +35,61 @@ export type NotificationGroup = { readonly receiver: ReceiverPolicy; readonly gr
 
 /** The query limit, which is higher than the number of deliveries that one incident can have. */
 const MAX_DELIVERIES = 100
-const UPLINK_DOWN: BuiltInAlertName = 'WatchdogUplinkDown'
+const UPLINK_DOWN_ALERT: BuiltInAlertName = 'WatchdogUplinkDown'
 
 /** Starts the receiver's escalation chain for a group of events, and marks their incidents as notified. */
 export function openNotifications(
-  work: AlertTransaction,
+  tx: AlertTransaction,
   group: NotificationGroup,
   events: readonly AlertEvent[],
   incidents: ReadonlyMap<number, Incident>,
 ): void {
   for (const chunk of chunkEventsByIncident(events)) {
-    const about = incidentsOf(chunk).flatMap((id) => incidents.get(id) ?? [])
-    openNotification(work, group, chunk, about)
-    for (const incident of about) {
-      work.rows.updateIncident(markNotified(incident, work.setup.policy.remindEveryMs, work.nowMs))
+    const chunkIncidents = listIncidentIds(chunk).flatMap((id) => incidents.get(id) ?? [])
+    openNotification(tx, group, chunk, chunkIncidents)
+    for (const incident of chunkIncidents) {
+      tx.rows.updateIncident(markNotified(incident, tx.setup.policy.remindEveryMs, tx.nowMs))
     }
   }
 }
 
 function openNotification(
-  work: AlertTransaction,
+  tx: AlertTransaction,
   { receiver, group, digest }: NotificationGroup,
   events: readonly AlertEvent[],
-  about: readonly Incident[],
+  incidents: readonly Incident[],
 ): void {
-  const { isThere } = work.setup
-  const severity = highestSeverity(about.map((incident) => incident.severity))
-  const reached = lastImmediateEscalationStep(receiver, severity, reachedStep(work, receiver.name, events))
-  const first = escalationTargetsOf(receiver, 0, reached, isThere)
-  const step = first.length > 0 ? reached : (nextEscalationStep(receiver, reached, isThere) ?? reached)
-  const posts = withLocalChannels(
-    work,
-    first.length > 0 ? first : escalationTargetsOf(receiver, step, step, isThere),
-    about,
+  const { isPresent } = tx.setup
+  const severity = highestSeverity(incidents.map((incident) => incident.severity))
+  const lastImmediateStep = lastImmediateEscalationStep(receiver, severity, findReachedStep(tx, receiver.name, events))
+  const initialTargets = listEscalationTargets(receiver, 0, lastImmediateStep, isPresent)
+  const step =
+    initialTargets.length > 0
+      ? lastImmediateStep
+      : (nextEscalationStep(receiver, lastImmediateStep, isPresent) ?? lastImmediateStep)
+  const targets = withLocalChannels(
+    tx,
+    initialTargets.length > 0 ? initialTargets : listEscalationTargets(receiver, step, step, isPresent),
+    incidents,
   )
-  const next = nextEscalationStep(receiver, step, isThere)
-  const notification = work.rows.insertNotification(
+  const next = nextEscalationStep(receiver, step, isPresent)
+  const notification = tx.rows.insertNotification(
     {
       receiver: receiver.name,
       group,
       step,
       severity,
       digest,
-      createdMs: work.nowMs,
-      nextStepMs: next === undefined ? undefined : work.nowMs + receiver.escalateAfterMs,
+      createdMs: tx.nowMs,
+      nextStepMs: next === undefined ? undefined : tx.nowMs + receiver.escalateAfterMs,
       state: 'open',
     },
     events,
   )
-  if (posts.length === 0) return recordMissingChannel(work, notification, receiver, events, about)
+  if (targets.length === 0) return recordMissingChannel(tx, notification, receiver, events, incidents)
   // If every channel already got these events through another receiver, nothing is queued, so the notification is
   // evaluated right away.
-  if (queueDeliveries(work, notification, posts, events, about) === 0) reviewNotification(work, notification.id)
+  if (queueDeliveries(tx, notification, targets, events, incidents) === 0) reviewNotification(tx, notification.id)
 }
 
 /**
@@ -95,47 +98,52 @@ function openNotification(
  */
 function withLocalChannels(
   { setup }: AlertTransaction,
-  posts: readonly EscalationTarget[],
-  about: readonly Incident[],
+  targets: readonly EscalationTarget[],
+  incidents: readonly Incident[],
 ): readonly EscalationTarget[] {
-  if (!about.some(({ source, labels }) => source === 'own' && labels.alertname === UPLINK_DOWN)) return posts
+  if (!incidents.some(({ source, labels }) => source === 'own' && labels.alertname === UPLINK_DOWN_ALERT))
+    return targets
   const local = setup.policy.channels.filter(
-    ({ name, local: isLocal }) => isLocal && setup.isThere(name) && !posts.some(({ channel }) => channel === name),
+    ({ name, local: isLocal }) => isLocal && setup.isPresent(name) && !targets.some(({ channel }) => channel === name),
   )
-  return [...posts, ...local.map(({ name }) => ({ channel: name, step: 0 }))]
+  return [...targets, ...local.map(({ name }) => ({ channel: name, step: 0 }))]
 }
 
 /**
  * Returns the escalation step that the alerts reached while firing, so that the same channels are told about their
  * resolution.
  */
-function reachedStep({ listDeliveries }: AlertTransaction, receiver: string, events: readonly AlertEvent[]): number {
-  let reached = 0
-  for (const incident of incidentsOf(events.filter(({ kind }) => kind === 'resolved'))) {
+function findReachedStep(
+  { listDeliveries }: AlertTransaction,
+  receiver: string,
+  events: readonly AlertEvent[],
+): number {
+  let highestStep = 0
+  for (const incident of listIncidentIds(events.filter(({ kind }) => kind === 'resolved'))) {
     for (const delivery of listDeliveries({ incident, limit: MAX_DELIVERIES })) {
-      if (delivery.receiver === receiver) reached = Math.max(reached, delivery.step)
+      if (delivery.receiver === receiver) highestStep = Math.max(highestStep, delivery.step)
     }
   }
-  return reached
+  return highestStep
 }
 
 /** Records a dead letter for a receiver that no longer has any configured channel. */
 function recordMissingChannel(
-  work: AlertTransaction,
+  tx: AlertTransaction,
   notification: Notification,
   receiver: ReceiverPolicy,
   events: readonly AlertEvent[],
-  about: readonly Incident[],
+  incidents: readonly Incident[],
 ): void {
   const channel = receiver.chain.flat()[0] ?? NO_CHANNEL
-  const why = `${NO_CHANNEL_PREFIX} ${receiver.name} is configured.`
-  const fresh = { ...newDelivery(work, notification, channel, 0, events, about), state: 'queued' as const }
-  const delivery = work.rows.insertDelivery(fresh, events)
-  if (delivery !== undefined) return moveToDeadLetters(work, delivery, 'channel-gone', why)
+  const reason = `${NO_CHANNEL_ERROR_PREFIX} ${receiver.name} is configured.`
+  const queuedDelivery = { ...newDelivery(tx, notification, channel, 0, events, incidents), state: 'queued' as const }
+  const delivery = tx.rows.insertDelivery(queuedDelivery, events)
+  if (delivery !== undefined) return moveToDeadLetters(tx, delivery, 'channel-gone', reason)
   addTimelineEntries(
-    work,
-    about.map(({ id }) => id),
-    [{ kind: 'failed', sentence: why }],
+    tx,
+    incidents.map(({ id }) => id),
+    [{ kind: 'failed', sentence: reason }],
   )
 }
 
@@ -144,70 +152,73 @@ const FIRING_EVENT_KINDS: readonly AlertEventKind[] = ['firing', 'escalated', 'r
 const ESCALATION_BATCH_SIZE = 50
 
 /** Advances the escalation chains whose next step is due. Returns true if more may be due. */
-export function escalateDueNotifications(work: AlertTransaction): boolean {
-  const due = work.rows.dueNotifications(work.nowMs, ESCALATION_BATCH_SIZE)
-  for (const { id } of due) reviewNotification(work, id)
+export function escalateDueNotifications(tx: AlertTransaction): boolean {
+  const due = tx.rows.dueNotifications(tx.nowMs, ESCALATION_BATCH_SIZE)
+  for (const { id } of due) reviewNotification(tx, id)
   return due.length === ESCALATION_BATCH_SIZE
 }
 
-export function reviewNotificationsOf(work: AlertTransaction, incident: number): void {
-  for (const { id } of work.rows.openNotificationsOf(incident)) reviewNotification(work, id)
+export function reviewIncidentNotifications(tx: AlertTransaction, incident: number): void {
+  for (const { id } of tx.rows.listOpenNotifications(incident)) reviewNotification(tx, id)
 }
 
 /** Decides whether a notification is confirmed, escalates by one step, or has exhausted its chain. */
-export function reviewNotification(work: AlertTransaction, id: number): void {
-  const notification = work.rows.notification(id)
+export function reviewNotification(tx: AlertTransaction, id: number): void {
+  const notification = tx.rows.notification(id)
   if (notification?.state !== 'open') return
-  const { rows, setup, nowMs } = work
+  const { rows, setup, nowMs } = tx
   const receiver = setup.receiver(notification.receiver)
   const events = rows.notificationEvents(id)
-  const about = rows.incidents(incidentsOf(events))
-  const deliveries = rows.deliveriesOf(id)
-  const nextStep = nextEscalationStep(receiver, notification.step, setup.isThere)
-  const begun = stillFiringIncidents(events, withProblemAcknowledged(work, notification, about))
-  const move = nextEscalationAction({
+  const incidents = rows.incidents(listIncidentIds(events))
+  const deliveries = rows.listNotificationDeliveries(id)
+  const nextStep = nextEscalationStep(receiver, notification.step, setup.isPresent)
+  const firingIncidents = stillFiringIncidents(events, withProblemAcknowledged(tx, notification, incidents))
+  const action = nextEscalationAction({
     notification,
     deliveries,
     nextStep,
-    loops: setup.loops,
-    elsewhere: receiver !== undefined && wasDeliveredElsewhere(work, notification, receiver, events, about, deliveries),
-    waitsForPerson: receiver?.until === 'acknowledged' && begun.some((each) => each.acknowledged === undefined),
-    acknowledged: begun.length > 0 && begun.every((each) => each.acknowledged !== undefined),
+    loopsBack: setup.loopsBack,
+    elsewhere:
+      receiver !== undefined && wasDeliveredElsewhere(tx, notification, receiver, events, incidents, deliveries),
+    awaitsAcknowledgement:
+      receiver?.until === 'acknowledged' && firingIncidents.some((incident) => incident.acknowledged === undefined),
+    acknowledged:
+      firingIncidents.length > 0 && firingIncidents.every((incident) => incident.acknowledged !== undefined),
     nowMs,
   })
-  if (move === 'wait') return clearPastDueTime(work, notification, nextStep)
-  if (move !== 'next-step' || receiver === undefined || nextStep === undefined) {
-    return rows.updateNotification(withFinalState(notification, move === 'confirmed' ? 'confirmed' : 'exhausted'))
+  if (action === 'wait') return clearPastDueTime(tx, notification, nextStep)
+  if (action !== 'next-step' || receiver === undefined || nextStep === undefined) {
+    return rows.updateNotification(withFinalState(notification, action === 'confirmed' ? 'confirmed' : 'exhausted'))
   }
-  escalateToStep(work, notification, receiver, nextStep, events, about)
+  escalateToStep(tx, notification, receiver, nextStep, events, incidents)
 }
 
 function escalateToStep(
-  work: AlertTransaction,
+  tx: AlertTransaction,
   notification: Notification,
   receiver: ReceiverPolicy,
   step: number,
   events: readonly AlertEvent[],
-  about: readonly Incident[],
+  incidents: readonly Incident[],
 ): void {
-  const { rows, setup, nowMs } = work
+  const { rows, setup, nowMs } = tx
   const { nextStepMs: _, ...rest } = notification
-  const further = nextEscalationStep(receiver, step, setup.isThere)
+  const followingStep = nextEscalationStep(receiver, step, setup.isPresent)
   const next = {
     ...rest,
     step,
-    nextStepMs: further === undefined ? undefined : nowMs + receiver.escalateAfterMs,
+    nextStepMs: followingStep === undefined ? undefined : nowMs + receiver.escalateAfterMs,
   }
   rows.updateNotification(next)
-  const posts = escalationTargetsOf(receiver, step, step, setup.isThere)
-  const names = list(posts.map(({ channel }) => channel))
-  const waited = durationText(nowMs - notification.createdMs)
+  const targets = listEscalationTargets(receiver, step, step, setup.isPresent)
+  const names = formatList(targets.map(({ channel }) => channel))
+  const elapsedText = formatDurationText(nowMs - notification.createdMs)
   addTimelineEntries(
-    work,
-    about.map(({ id }) => id),
-    [{ kind: 'failed', sentence: `Not confirmed after ${waited}, so the alert was escalated to ${names}.` }],
+    tx,
+    incidents.map(({ id }) => id),
+    [{ kind: 'failed', sentence: `Not confirmed after ${elapsedText}, so the alert was escalated to ${names}.` }],
   )
-  queueDeliveries(work, next, posts, events, about)
+  queueDeliveries(tx, next, targets, events, incidents)
 }
 
 /** Clears a past due time if no step is left, so that the notification is not selected as due forever. */
@@ -227,9 +238,11 @@ function withFinalState(notification: Notification, state: 'confirmed' | 'exhaus
 }
 
 /** Returns the incidents that these events report as firing, and that are still firing and not muted. */
-function stillFiringIncidents(events: readonly AlertEvent[], about: readonly Incident[]): readonly Incident[] {
-  const begun = new Set(events.filter(({ kind }) => FIRING_EVENT_KINDS.includes(kind)).map(({ incident }) => incident))
-  return about.filter(({ id, status, muted }) => begun.has(id) && status === 'firing' && muted === undefined)
+function stillFiringIncidents(events: readonly AlertEvent[], incidents: readonly Incident[]): readonly Incident[] {
+  const firingIds = new Set(
+    events.filter(({ kind }) => FIRING_EVENT_KINDS.includes(kind)).map(({ incident }) => incident),
+  )
+  return incidents.filter(({ id, status, muted }) => firingIds.has(id) && status === 'firing' && muted === undefined)
 }
 
 /**
@@ -237,24 +250,25 @@ function stillFiringIncidents(events: readonly AlertEvent[], about: readonly Inc
  * receiver. Delivering the resolution of an incident counts as delivering all its events.
  */
 function wasDeliveredElsewhere(
-  work: AlertTransaction,
+  tx: AlertTransaction,
   notification: Notification,
   receiver: ReceiverPolicy,
   events: readonly AlertEvent[],
-  about: readonly Incident[],
+  incidents: readonly Incident[],
   deliveries: readonly Delivery[],
 ): boolean {
-  const { rows, setup } = work
-  const has = (channel: string, key: string) => COMPLETED_STATES.includes(rows.keyOn(channel, key))
+  const { rows, setup } = tx
+  const wasDelivered = (channel: string, key: string) =>
+    COMPLETED_STATES.includes(rows.getChannelDeliveryState(channel, key))
   if (events.length === 0 || deliveries.some(({ state }) => state === 'delivered')) return false
-  const own = new Set(deliveries.map(({ channel }) => channel))
-  const others = escalationTargetsOf(receiver, 0, notification.step, setup.isThere).filter(
-    ({ channel }) => !own.has(channel) && !setup.loops(channel),
+  const queuedChannels = new Set(deliveries.map(({ channel }) => channel))
+  const otherTargets = listEscalationTargets(receiver, 0, notification.step, setup.isPresent).filter(
+    ({ channel }) => !queuedChannels.has(channel) && !setup.loopsBack(channel),
   )
-  return others.some(({ channel }) =>
-    about.every((incident) => {
-      if (incident.status === 'resolved' && has(channel, eventKey(incident, 'resolved', 0))) return true
-      return events.every(({ incident: id, key }) => id !== incident.id || has(channel, key))
+  return otherTargets.some(({ channel }) =>
+    incidents.every((incident) => {
+      if (incident.status === 'resolved' && wasDelivered(channel, eventKey(incident, 'resolved', 0))) return true
+      return events.every(({ incident: id, key }) => id !== incident.id || wasDelivered(channel, key))
     }),
   )
 }
@@ -263,24 +277,27 @@ function wasDeliveredElsewhere(
  * Queues one delivery per channel, without the events that the channel already has. Returns the number of deliveries.
  */
 function queueDeliveries(
-  work: AlertTransaction,
+  tx: AlertTransaction,
   notification: Notification,
-  posts: readonly EscalationTarget[],
+  targets: readonly EscalationTarget[],
   events: readonly AlertEvent[],
-  about: readonly Incident[],
+  incidents: readonly Incident[],
 ): number {
-  let made = 0
-  const all = withResolutions(events, about)
-  for (const { channel, step } of posts) {
-    const toSend = eventsStillToSend(work, channel, all, about)
+  let queuedCount = 0
+  const allEvents = withResolutions(events, incidents)
+  for (const { channel, step } of targets) {
+    const toSend = eventsStillToSend(tx, channel, allEvents, incidents)
     if (toSend.length === 0) continue
-    const fresh = { ...newDelivery(work, notification, channel, step, toSend, about), state: 'queued' as const }
-    const delivery = work.rows.insertDelivery(fresh, toSend)
+    const queuedDelivery = {
+      ...newDelivery(tx, notification, channel, step, toSend, incidents),
+      state: 'queued' as const,
+    }
+    const delivery = tx.rows.insertDelivery(queuedDelivery, toSend)
     if (delivery === undefined) continue
-    made += 1
-    work.after(() => work.effects.wakeChannel(channel, delivery.priority <= URGENT_PRIORITY))
+    queuedCount += 1
+    tx.after(() => tx.effects.wakeChannel(channel, delivery.priority <= URGENT_PRIORITY))
   }
-  return made
+  return queuedCount
 }
 
 function newDelivery(
@@ -289,12 +306,12 @@ function newDelivery(
   channel: string,
   step: number,
   events: readonly AlertEvent[],
-  about: readonly Incident[],
+  incidents: readonly Incident[],
 ): Omit<Delivery, 'id' | 'state'> {
-  const severityOf = new Map(about.map(({ id, severity }) => [id, severity]))
+  const severityById = new Map(incidents.map(({ id, severity }) => [id, severity]))
   const toSend = events.map(({ kind, incident }) => ({
     kind,
-    severity: severityOf.get(incident) ?? notification.severity,
+    severity: severityById.get(incident) ?? notification.severity,
   }))
   return {
     notification: notification.id,
@@ -302,7 +319,7 @@ function newDelivery(
     receiver: notification.receiver,
     step,
     severity: notification.severity,
-    priority: deliveryPriorityOf(toSend, notification.digest),
+    priority: computeDeliveryPriority(toSend, notification.digest),
     createdMs: nowMs,
     dueMs: nowMs,
     expiresMs: nowMs + setup.policy.expireAfterMs,
@@ -313,11 +330,11 @@ function newDelivery(
 }
 
 /** Adds the resolutions of incidents that have already ended, so that they are not sent again in a separate message. */
-function withResolutions(events: readonly AlertEvent[], about: readonly Incident[]): readonly AlertEvent[] {
-  const ends = about
+function withResolutions(events: readonly AlertEvent[], incidents: readonly Incident[]): readonly AlertEvent[] {
+  const resolutionEvents = incidents
     .filter(({ status, muted }) => status === 'resolved' && muted === undefined)
     .map((incident) => newAlertEvent(incident, 'resolved', incident.endsMs ?? incident.updatedMs))
-  return [...events, ...ends.filter(({ key }) => !events.some((event) => event.key === key))]
+  return [...events, ...resolutionEvents.filter(({ key }) => !events.some((event) => event.key === key))]
 }
 
 /** Drops the events of incidents whose resolution is already queued or delivered on this channel. */
@@ -325,16 +342,19 @@ function eventsStillToSend(
   { rows }: AlertTransaction,
   channel: string,
   events: readonly AlertEvent[],
-  about: readonly Incident[],
+  incidents: readonly Incident[],
 ): readonly AlertEvent[] {
-  const over = about.filter(({ status }) => status === 'resolved')
-  if (over.length === 0) return events
-  const ended = new Map(
-    over.map((incident) => [incident, rows.keyOn(channel, eventKey(incident, 'resolved', 0)) !== undefined]),
+  const resolvedIncidents = incidents.filter(({ status }) => status === 'resolved')
+  if (resolvedIncidents.length === 0) return events
+  const hasResolutionQueued = new Map(
+    resolvedIncidents.map((incident) => [
+      incident,
+      rows.getChannelDeliveryState(channel, eventKey(incident, 'resolved', 0)) !== undefined,
+    ]),
   )
   return events.filter((event) => {
-    const incident = over.find(({ id }) => id === event.incident)
-    return incident === undefined || isWorthNotifying(event, incident, ended.get(incident) === true)
+    const incident = resolvedIncidents.find(({ id }) => id === event.incident)
+    return incident === undefined || isEventRelevant(event, incident, hasResolutionQueued.get(incident) === true)
   })
 }
 
@@ -347,32 +367,32 @@ const NO_RECEIVER = ''
  * Queues an edit of each message that shows an incident, on channels that support editing. The edit covers all
  * incidents of the message, and is skipped if a queued message will cover it. `only` limits this to one channel.
  */
-export function queueMessageEdits(work: AlertTransaction, incident: Incident, only?: string): void {
-  const { rows, setup } = work
+export function queueMessageEdits(tx: AlertTransaction, incident: Incident, onlyChannel?: string): void {
+  const { rows, setup } = tx
   for (const { name } of setup.policy.channels) {
-    const edits = (only ?? name) === name && setup.edits(name)
-    const shown = edits === false ? undefined : rows.messageOf(name, incident.id)
-    if (shown === undefined || rows.queuedAbout(name, [incident.id], 0, 1).length > 0) continue
-    const all = rows.incidents(shown.incidents)
-    if (edits === 'end' && all.some(needsAcknowledgement)) continue
-    queueUpdate(work, name, all, 'update', 'update')
+    const edits = (onlyChannel ?? name) === name && setup.edits(name)
+    const message = edits === false ? undefined : rows.findPostedMessage(name, incident.id)
+    if (message === undefined || rows.queuedDeliveriesForIncidents(name, [incident.id], 0, 1).length > 0) continue
+    const incidents = rows.incidents(message.incidents)
+    if (edits === 'end' && incidents.some(needsAcknowledgement)) continue
+    queueUpdate(tx, name, incidents, 'update', 'update')
   }
 }
 
 /**
  * Queues a delivery that only brings a channel up to date. The delivery gets the same priority as an event of kind
- * `like`.
+ * `priorityKind`.
  */
 export function queueUpdate(
-  work: AlertTransaction,
+  tx: AlertTransaction,
   channel: string,
-  about: readonly Incident[],
+  incidents: readonly Incident[],
   group: string,
-  like: AlertEventKind,
+  priorityKind: AlertEventKind,
 ): void {
-  const { rows, setup, nowMs } = work
-  const events = about.map((each) => newAlertEvent(each, 'update', nowMs))
-  const severity = highestSeverity(about.map((each) => each.severity))
+  const { rows, setup, nowMs } = tx
+  const events = incidents.map((incident) => newAlertEvent(incident, 'update', nowMs))
+  const severity = highestSeverity(incidents.map((incident) => incident.severity))
   const common = { receiver: NO_RECEIVER, step: 0, severity, digest: false, createdMs: nowMs }
   const notification = rows.insertNotification({ ...common, group, state: 'confirmed' }, events)
   rows.insertDelivery(
@@ -380,7 +400,7 @@ export function queueUpdate(
       ...common,
       notification: notification.id,
       channel,
-      priority: deliveryPriorityOf([{ kind: like, severity }], false),
+      priority: computeDeliveryPriority([{ kind: priorityKind, severity }], false),
       state: 'queued',
       dueMs: nowMs + EDIT_DELAY_MS,
       expiresMs: nowMs + setup.policy.expireAfterMs,
@@ -389,7 +409,7 @@ export function queueUpdate(
     },
     events,
   )
-  work.after(() => work.effects.wakeChannel(channel, false))
+  tx.after(() => tx.effects.wakeChannel(channel, false))
 }
 
 function needsAcknowledgement({ status, acknowledged }: Incident): boolean {
@@ -399,36 +419,36 @@ function needsAcknowledgement({ status, acknowledged }: Incident): boolean {
 /** The placeholder channel name that is used if no channel is configured. */
 export const NO_CHANNEL = 'none'
 /** Stored dead letters are recognized by this text, so it must not change. */
-const NO_CHANNEL_PREFIX = 'No channel of the receiver'
+const NO_CHANNEL_ERROR_PREFIX = 'No channel of the receiver'
 
 /**
  * Reports whether a message was undeliverable because no channel was configured. Checking the placeholder channel name
  * is not enough, because a real channel may also be called `none`.
  */
-export function hadNoChannel({ channel, lastError }: Delivery): boolean {
-  return channel === NO_CHANNEL && lastError?.sentence.startsWith(NO_CHANNEL_PREFIX) === true
+export function isNoChannelDeadLetter({ channel, lastError }: Delivery): boolean {
+  return channel === NO_CHANNEL && lastError?.sentence.startsWith(NO_CHANNEL_ERROR_PREFIX) === true
 }
 
 /**
  * Turns a delivery into a dead letter, records the reason in the timeline, and lets the next escalation step take over.
  */
-export function moveToDeadLetters(work: AlertTransaction, delivery: Delivery, code: string, sentence: string): void {
-  const letter = toDeadLetter(delivery, code, sentence)
-  work.rows.updateDelivery(letter)
-  const isNobodys = hadNoChannel(letter)
-  const line = isNobodys ? sentence : `Delivery via ${delivery.channel} failed: ${sentence}`
-  addTimelineEntries(work, incidentsOf(work.rows.deliveryEvents(delivery.id)), [{ kind: 'failed', sentence: line }])
+export function moveToDeadLetters(tx: AlertTransaction, delivery: Delivery, code: string, sentence: string): void {
+  const deadLetter = toDeadLetter(delivery, code, sentence)
+  tx.rows.updateDelivery(deadLetter)
+  const hasNoChannel = isNoChannelDeadLetter(deadLetter)
+  const line = hasNoChannel ? sentence : `Delivery via ${delivery.channel} failed: ${sentence}`
+  addTimelineEntries(tx, listIncidentIds(tx.rows.deliveryEvents(delivery.id)), [{ kind: 'failed', sentence: line }])
   const { channel } = delivery
   // No alert is raised if the delivery failed because no channel is configured, since that is the operator's choice and
   // `config check` reports it.
-  if (!isNobodys) {
-    work.after(() =>
-      work.effects.observe({
+  if (!hasNoChannel) {
+    tx.after(() =>
+      tx.effects.observe({
         code: 'dead-letter',
         channel,
         sentence: `A message could not be delivered via ${channel} and was moved to the dead-letter queue: ${sentence}`,
       }),
     )
   }
-  reviewNotification(work, delivery.notification)
+  reviewNotification(tx, delivery.notification)
 }

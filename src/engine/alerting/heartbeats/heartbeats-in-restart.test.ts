@@ -1,7 +1,7 @@
 import { describe, expect, test } from 'vitest'
-import { UNKNOWN_PERIOD_TIMEOUT_MS } from '../../../core/alerts/heartbeats/expect.ts'
+import { UNKNOWN_PERIOD_TIMEOUT_MS } from '../../../core/alerts/heartbeats/sender-tracking.ts'
 import type { CommitOutcome } from '../../../ports/journal.ts'
-import { HeartbeatMonitorHarness } from './testing/watch.ts'
+import { HeartbeatMonitorHarness } from './testing/monitor-harness.ts'
 
 const MINUTE = 60_000
 
@@ -50,13 +50,13 @@ describe('a restart', () => {
 
   test('alerts that the previous process could not emit are emitted after a restart', async () => {
     const watch = new HeartbeatMonitorHarness({ name: 'site' })
-    watch.accepts = async () => ({ ok: false, code: 'full', sentence: 'the disk is full' })
+    watch.commitHandler = async () => ({ ok: false, code: 'full', sentence: 'the disk is full' })
     await watch.beats('site', 10, MINUTE)
     await watch.clock.pass(5 * MINUTE)
     watch.beat('site')
     await watch.clock.pass(MINUTE)
     expect(watch.received()).toEqual([])
-    watch.accepts = async () => ({ ok: true })
+    watch.commitHandler = async () => ({ ok: true })
     watch.restart()
     await watch.clock.settle()
     expect(watch.received()).toEqual(['firing HeartbeatMissing site', 'resolved HeartbeatMissing site'])
@@ -95,12 +95,12 @@ describe('an unwritable disk', () => {
     const watch = new HeartbeatMonitorHarness({ name: 'site' })
     await watch.beats('site', 10, MINUTE)
     watch.disk.writable = false
-    watch.accepts = async () => ({ ok: false, code: 'full', sentence: 'the disk is full' })
+    watch.commitHandler = async () => ({ ok: false, code: 'full', sentence: 'the disk is full' })
     await watch.clock.pass(30 * MINUTE)
     expect(watch.received()).toEqual([])
     expect(watch.switch.status()).toMatchObject([{ state: 'missing' }])
     watch.disk.writable = true
-    watch.accepts = async () => ({ ok: true })
+    watch.commitHandler = async () => ({ ok: true })
     await watch.clock.pass(MINUTE)
     expect(watch.received()).toEqual(['firing HeartbeatMissing site'])
     await watch.switch.close()
@@ -109,20 +109,20 @@ describe('an unwritable disk', () => {
   test('no heartbeat alert is lost if emitting it throws or is slow', async () => {
     const watch = new HeartbeatMonitorHarness({ name: 'a' }, { name: 'b' })
     let take: (outcome: CommitOutcome) => void = () => {}
-    watch.accepts = () => new Promise((resolve) => (take = resolve))
+    watch.commitHandler = () => new Promise((resolve) => (take = resolve))
     watch.beat('a', { well: false, reasons: ['x'] })
     await watch.clock.settle()
     watch.beat('b', { well: false, reasons: ['y'] })
-    watch.accepts = async () => ({ ok: true })
+    watch.commitHandler = async () => ({ ok: true })
     take({ ok: true })
     await watch.clock.settle()
     expect(watch.received()).toEqual(['firing HeartbeatIll a', 'firing HeartbeatIll b'])
-    watch.accepts = async () => {
+    watch.commitHandler = async () => {
       throw new TypeError('a bug')
     }
     watch.beat('a')
     await watch.clock.settle()
-    watch.accepts = async () => ({ ok: true })
+    watch.commitHandler = async () => ({ ok: true })
     await watch.clock.pass(MINUTE)
     expect(watch.received().at(-1)).toBe('resolved HeartbeatIll a')
     await watch.switch.close()

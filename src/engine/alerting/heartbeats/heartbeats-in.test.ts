@@ -1,9 +1,9 @@
 import { describe, expect, test } from 'vitest'
 import type { AlertUpdate } from '../../../core/alert-catalog/types.ts'
-import { fingerprintOf } from '../../../core/alerts/fingerprint.ts'
-import { FIRST_HEARTBEAT_TIMEOUT_MS } from '../../../core/alerts/heartbeats/expect.ts'
+import { computeFingerprint } from '../../../core/alerts/fingerprint.ts'
+import { FIRST_HEARTBEAT_TIMEOUT_MS } from '../../../core/alerts/heartbeats/sender-tracking.ts'
 import type { ExpectedSender } from '../../../core/alerts/heartbeats/types.ts'
-import { HeartbeatMonitorHarness } from './testing/watch.ts'
+import { HeartbeatMonitorHarness } from './testing/monitor-harness.ts'
 
 const MINUTE = 60_000
 const HEALTHY = { well: true, reasons: [] }
@@ -13,7 +13,7 @@ function alertOf(labels: Record<string, string>, more: Partial<AlertUpdate> = {}
     kind: 'alert',
     source: 'alertmanager',
     status: 'firing',
-    fingerprint: fingerprintOf(labels),
+    fingerprint: computeFingerprint(labels),
     labels,
     annotations: {},
     severity: 'info',
@@ -87,7 +87,7 @@ describe("Alertmanager's Watchdog", () => {
   const expectation: ExpectedSender = { name: 'prometheus', alertMatchers: ['alertname=Watchdog', 'cluster=~"a|b"'] }
   const WATCHDOG = { alertname: 'Watchdog', cluster: 'a' }
   const take = (watch: HeartbeatMonitorHarness, update: AlertUpdate) =>
-    watch.switch.takesAlert(update, watch.clock.now().wallMs)
+    watch.switch.consumeHeartbeatAlert(update, watch.clock.now().wallMs)
 
   test('the Watchdog alert counts as a heartbeat and is not forwarded', async () => {
     const watch = new HeartbeatMonitorHarness(expectation)

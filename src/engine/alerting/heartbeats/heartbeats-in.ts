@@ -7,14 +7,14 @@ import {
   recordHeartbeat,
   resolveSenderAlerts,
   withoutSubmittedUpdates,
-} from '../../../core/alerts/heartbeats/expect.ts'
-import { senderStateOf, senderStatusOf } from '../../../core/alerts/heartbeats/status.ts'
+} from '../../../core/alerts/heartbeats/sender-tracking.ts'
+import { buildSenderStatus, getSenderState } from '../../../core/alerts/heartbeats/status.ts'
 import type { ExpectedSender, SenderRecord } from '../../../core/alerts/heartbeats/types.ts'
-import { labelsForMatching, type Matcher, matchesAll, parseMatcher } from '../../../core/alerts/routing/matchers.ts'
-import { type At, elapsedMs } from '../../../core/time.ts'
+import { getMatchLabels, type Matcher, matchesAll, parseMatcher } from '../../../core/alerts/routing/matchers.ts'
+import { elapsedMs, type Instant } from '../../../core/time.ts'
 import type { AlertStore } from '../../../ports/alert-store.ts'
 import type {
-  AlertAnswer,
+  AlertingResponse,
   IncomingHeartbeat,
   IncomingHeartbeatStatus,
   HeartbeatReceiver as Port,
@@ -23,7 +23,7 @@ import type { Clock } from '../../../ports/clock.ts'
 import type { CommitOutcome } from '../../../ports/journal.ts'
 import { WakeTimer } from '../../wake-timer.ts'
 
-export type HeartbeatMonitorParts = {
+export type HeartbeatMonitorDeps = {
   readonly clock: Clock
   readonly store: AlertStore
   readonly expectations: readonly ExpectedSender[]
@@ -40,12 +40,12 @@ export const CHECK_INTERVAL_MS = 15_000
  */
 export const STALL_THRESHOLD_MS = 30_000
 
-const HEARTBEAT_ALERT_RESOLVED =
+const ALERT_RESOLVED_REASON =
   'Alertmanager reports that its heartbeat alert is no longer firing, which means that Prometheus has stopped.'
 
 /** A dead man's switch. It tracks the expected heartbeats and raises alerts when they stop. */
 export class HeartbeatMonitor implements Port {
-  readonly #parts: HeartbeatMonitorParts
+  readonly #deps: HeartbeatMonitorDeps
   readonly #timer: WakeTimer
   readonly #rowStore: HeartbeatRowStore
   readonly #rows = new Map<string, SenderRecord>()
@@ -53,26 +53,26 @@ export class HeartbeatMonitor implements Port {
   /** The label matchers for each sender whose heartbeat arrives as an alert. */
   #alertMatchers: readonly (readonly [ExpectedSender, readonly Matcher[]])[] = []
   /** The time since which the process has been listening without interruption. */
-  #listeningSince: At
-  #checkedAt: At
+  #listeningSince: Instant
+  #checkedAt: Instant
   #emitInFlight: Promise<void> | undefined
   #closed = false
 
-  constructor(parts: HeartbeatMonitorParts) {
-    this.#parts = parts
-    this.#timer = new WakeTimer(parts.clock, () => this.#check())
-    this.#rowStore = new HeartbeatRowStore(parts.store)
-    this.#listeningSince = parts.clock.now()
+  constructor(deps: HeartbeatMonitorDeps) {
+    this.#deps = deps
+    this.#timer = new WakeTimer(deps.clock, () => this.#check())
+    this.#rowStore = new HeartbeatRowStore(deps.store)
+    this.#listeningSince = deps.clock.now()
     this.#checkedAt = this.#listeningSince
   }
 
   /** Restores the state that the previous process stored. */
   start(): void {
-    const now = this.#parts.clock.now()
+    const now = this.#deps.clock.now()
     this.#listeningSince = now
     this.#checkedAt = now
     for (const row of this.#rowStore.load()) this.#updateSender(adjustRecordAfterResume(row, now))
-    this.reconfigure(this.#parts.expectations)
+    this.reconfigure(this.#deps.expectations)
   }
 
   /**
@@ -80,10 +80,10 @@ export class HeartbeatMonitor implements Port {
    * resolved.
    */
   reconfigure(expectations: readonly ExpectedSender[]): void {
-    const now = this.#parts.clock.now()
+    const now = this.#deps.clock.now()
     this.#expectations = new Map(expectations.map((expectation) => [expectation.name, expectation]))
     this.#alertMatchers = expectations.flatMap((expectation) => {
-      const matchers = matchersOf(expectation)
+      const matchers = parseSenderMatchers(expectation)
       return matchers === undefined ? [] : [[expectation, matchers] as const]
     })
     for (const [name, row] of this.#rows) {
@@ -94,31 +94,31 @@ export class HeartbeatMonitor implements Port {
     this.#check()
   }
 
-  take(name: string, beat: IncomingHeartbeat, atWallMs: number): AlertAnswer | undefined {
+  take(name: string, heartbeat: IncomingHeartbeat, atWallMs: number): AlertingResponse | undefined {
     const expectation = this.#expectations.get(name)
     if (expectation === undefined) return undefined
-    this.#recordHeartbeat(expectation, beat, atWallMs)
+    this.#recordHeartbeat(expectation, heartbeat, atWallMs)
     this.#check()
     return { ok: true, code: 'taken', sentence: `The heartbeat from ${name} was received.` }
   }
 
-  takesAlert(update: AlertUpdate, atWallMs: number): boolean {
+  consumeHeartbeatAlert(update: AlertUpdate, atWallMs: number): boolean {
     // The watchdog's own alerts never count as heartbeats.
     if (update.source !== 'alertmanager' && update.source !== 'generic') return false
-    const labels = labelsForMatching(update)
-    const signs = this.#alertMatchers.filter(([, matchers]) => matchesAll(matchers, labels))
-    if (signs.length === 0) return false
+    const labels = getMatchLabels(update)
+    const matchingSenders = this.#alertMatchers.filter(([, matchers]) => matchesAll(matchers, labels))
+    if (matchingSenders.length === 0) return false
     const well = update.status !== 'resolved'
-    for (const [sign] of signs)
-      this.#recordHeartbeat(sign, { well, reasons: well ? [] : [HEARTBEAT_ALERT_RESOLVED] }, atWallMs)
+    for (const [sender] of matchingSenders)
+      this.#recordHeartbeat(sender, { well, reasons: well ? [] : [ALERT_RESOLVED_REASON] }, atWallMs)
     this.#check()
     return true
   }
 
   status(): readonly IncomingHeartbeatStatus[] {
-    const now = this.#parts.clock.now()
+    const now = this.#deps.clock.now()
     return [...this.#expectations.values()].map((expectation) =>
-      senderStatusOf(
+      buildSenderStatus(
         expectation,
         this.#rows.get(expectation.name) ?? newSenderRecord(expectation.name, now),
         this.#listeningSince,
@@ -135,55 +135,55 @@ export class HeartbeatMonitor implements Port {
     this.#rowStore.save(this.#rows, true)
   }
 
-  #recordHeartbeat(expectation: ExpectedSender, beat: IncomingHeartbeat, atWallMs: number): void {
+  #recordHeartbeat(expectation: ExpectedSender, heartbeat: IncomingHeartbeat, atWallMs: number): void {
     const { name } = expectation
-    const now = this.#parts.clock.now()
+    const now = this.#deps.clock.now()
     this.#detectStall(now)
     const row = this.#rows.get(name) ?? newSenderRecord(name, now)
     // The heartbeat may have been delayed in the inbox or by a restart. The delay is computed on the wall clock,
     // because the heartbeat has no monotonic timestamp.
-    const lateMs = Math.max(0, now.wallMs - atWallMs)
-    const at: At = { wallMs: now.wallMs - lateMs, bootId: now.bootId, monoMs: now.monoMs - lateMs }
-    this.#updateSender(recordHeartbeat(expectation, row, beat, at))
+    const delayMs = Math.max(0, now.wallMs - atWallMs)
+    const at: Instant = { wallMs: now.wallMs - delayMs, bootId: now.bootId, monoMs: now.monoMs - delayMs }
+    this.#updateSender(recordHeartbeat(expectation, row, heartbeat, at))
   }
 
   #check(): void {
     if (this.#closed) return
-    const now = this.#parts.clock.now()
+    const now = this.#deps.clock.now()
     this.#detectStall(now)
     let nextMs = CHECK_INTERVAL_MS
     for (const expectation of this.#expectations.values()) {
       const row = this.#rows.get(expectation.name)
       if (row === undefined) continue
-      const looked = markMissingIfOverdue(expectation, row, this.#listeningSince, now)
-      this.#updateSender(looked)
-      if (looked.missing !== undefined) continue
+      const checkedRow = markMissingIfOverdue(expectation, row, this.#listeningSince, now)
+      this.#updateSender(checkedRow)
+      if (checkedRow.missing !== undefined) continue
       nextMs = Math.min(
         nextMs,
-        Math.max(1, Math.ceil(msUntilHeartbeatTimeout(expectation, looked, this.#listeningSince, now))),
+        Math.max(1, Math.ceil(msUntilHeartbeatTimeout(expectation, checkedRow, this.#listeningSince, now))),
       )
     }
-    this.#timer.setAfter(nextMs)
+    this.#timer.scheduleIn(nextMs)
     this.#rowStore.save(this.#rows, false)
     this.#emitPending()
   }
 
-  #detectStall(now: At): void {
+  #detectStall(now: Instant): void {
     // The limit is scaled, because the simulator's fast clock makes a short real delay look like a long one.
-    const limitMs = CHECK_INTERVAL_MS + STALL_THRESHOLD_MS * Math.max(1, this.#parts.clock.pace)
-    const quietMs = elapsedMs(this.#checkedAt, now)
+    const limitMs = CHECK_INTERVAL_MS + STALL_THRESHOLD_MS * Math.max(1, this.#deps.clock.pace)
+    const gapMs = elapsedMs(this.#checkedAt, now)
     this.#checkedAt = now
-    if (quietMs <= limitMs) return
+    if (gapMs <= limitMs) return
     this.#listeningSince = now
     for (const row of this.#rows.values()) this.#updateSender(adjustRecordAfterResume(row, now))
   }
 
   #updateSender(row: SenderRecord): void {
-    const before = this.#rows.get(row.name)
-    if (before === row) return
+    const previous = this.#rows.get(row.name)
+    if (previous === row) return
     this.#rows.set(row.name, row)
-    const state = senderStateOf(row)
-    if (before === undefined || senderStateOf(before) !== state) this.#parts.onChange?.(row.name, state)
+    const state = getSenderState(row)
+    if (previous === undefined || getSenderState(previous) !== state) this.#deps.onChange?.(row.name, state)
   }
 
   /**
@@ -193,7 +193,7 @@ export class HeartbeatMonitor implements Port {
     if (this.#emitInFlight !== undefined) return
     const updates = [...this.#rows.values()].flatMap(({ owed }) => owed)
     if (updates.length === 0) return this.#pruneRemovedSenders()
-    this.#emitInFlight = this.#parts
+    this.#emitInFlight = this.#deps
       .emit(updates)
       .then(
         ({ ok }) => ok,
@@ -206,8 +206,8 @@ export class HeartbeatMonitor implements Port {
   }
 
   #onEmitted(updates: readonly AlertUpdate[]): void {
-    const taken = new Set(updates)
-    for (const [name, row] of this.#rows) this.#rows.set(name, withoutSubmittedUpdates(row, taken))
+    const emittedUpdates = new Set(updates)
+    for (const [name, row] of this.#rows) this.#rows.set(name, withoutSubmittedUpdates(row, emittedUpdates))
     this.#rowStore.save(this.#rows, false)
     // Emit the alerts that were raised while this batch was in flight.
     if (!this.#closed) this.#emitPending()
@@ -225,7 +225,7 @@ export class HeartbeatMonitor implements Port {
  * Parses the label matchers that identify a sender's heartbeat alert. Returns undefined if there are none, and also if
  * any is invalid, because the valid ones alone would match too many alerts.
  */
-function matchersOf({ alertMatchers = [] }: ExpectedSender): readonly Matcher[] | undefined {
+function parseSenderMatchers({ alertMatchers = [] }: ExpectedSender): readonly Matcher[] | undefined {
   const matchers = alertMatchers.flatMap((text) => {
     const parsed = parseMatcher(text)
     return parsed.ok ? [parsed.matcher] : []
@@ -247,35 +247,35 @@ class HeartbeatRowStore {
 
   /** Loads the rows. A row in another version's format is skipped, so its sender counts as new. */
   load(): readonly SenderRecord[] {
-    const read = this.#store.transact((rows) => rows.kept('heartbeat'))
-    if (!read.ok) return []
-    const found = read.value.flatMap(([name, value]) => (isSenderRecord(name, value) ? [value] : []))
+    const result = this.#store.transact((rows) => rows.kept('heartbeat'))
+    if (!result.ok) return []
+    const found = result.value.flatMap(([name, value]) => (isSenderRecord(name, value) ? [value] : []))
     for (const row of found) this.#savedRows.set(row.name, row)
     return found
   }
 
   /** Saves the changed rows. If `all` is true, it also saves rows in which only the timestamp changed. */
-  save(rows: ReadonlyMap<string, SenderRecord>, all: boolean): void {
-    const changed = [...rows.values()].filter((row) => this.#needsSaving(row, all))
-    const gone = [...this.#savedRows.keys()].filter((name) => !rows.has(name))
-    if (changed.length === 0 && gone.length === 0) return
-    const { ok } = this.#store.transact((kept) => {
-      for (const row of changed) kept.keep('heartbeat', row.name, row)
-      for (const name of gone) kept.forget('heartbeat', name)
+  save(rows: ReadonlyMap<string, SenderRecord>, force: boolean): void {
+    const changed = [...rows.values()].filter((row) => this.#needsSaving(row, force))
+    const removedNames = [...this.#savedRows.keys()].filter((name) => !rows.has(name))
+    if (changed.length === 0 && removedNames.length === 0) return
+    const { ok } = this.#store.transact((storeRows) => {
+      for (const row of changed) storeRows.keep('heartbeat', row.name, row)
+      for (const name of removedNames) storeRows.forget('heartbeat', name)
     })
     if (!ok) return
     for (const row of changed) this.#savedRows.set(row.name, row)
-    for (const name of gone) this.#savedRows.delete(name)
+    for (const name of removedNames) this.#savedRows.delete(name)
   }
 
-  #needsSaving(row: SenderRecord, all: boolean): boolean {
-    const written = this.#savedRows.get(row.name)
-    if (written === row) return false
-    if (all || written === undefined) return true
-    if (written.owed !== row.owed || written.missing !== row.missing || written.ill !== row.ill) return true
+  #needsSaving(row: SenderRecord, force: boolean): boolean {
+    const savedRow = this.#savedRows.get(row.name)
+    if (savedRow === row) return false
+    if (force || savedRow === undefined) return true
+    if (savedRow.owed !== row.owed || savedRow.missing !== row.missing || savedRow.ill !== row.ill) return true
     const { last } = row
-    if (last === undefined) return written.since.bootId !== row.since.bootId
-    return written.last?.bootId !== last.bootId || last.monoMs - written.last.monoMs >= SAVE_INTERVAL_MS
+    if (last === undefined) return savedRow.since.bootId !== row.since.bootId
+    return savedRow.last?.bootId !== last.bootId || last.monoMs - savedRow.last.monoMs >= SAVE_INTERVAL_MS
   }
 }
 
@@ -293,8 +293,8 @@ function isSenderRecord(name: string, value: unknown): value is SenderRecord {
   )
 }
 
-function isTimestamp(value: unknown): value is At {
+function isTimestamp(value: unknown): value is Instant {
   if (typeof value !== 'object' || value === null) return false
-  const { wallMs, bootId, monoMs } = value as Partial<Record<keyof At, unknown>>
+  const { wallMs, bootId, monoMs } = value as Partial<Record<keyof Instant, unknown>>
   return typeof wallMs === 'number' && typeof bootId === 'string' && typeof monoMs === 'number'
 }

@@ -1,6 +1,6 @@
 import fc from 'fast-check'
 import { describe, expect, test } from 'vitest'
-import type { HealthResult } from '../../../core/alerts/heartbeats/proof.ts'
+import type { HealthResult } from '../../../core/alerts/heartbeats/health-checks.ts'
 import { uptimeKumaDriver } from '../../../drivers/heartbeats/uptime-kuma.ts'
 import { wouldMonitorGoDown } from '../../../lab/servers/heartbeats/uptime-kuma.ts'
 import type { HeartbeatOutcome } from '../../../ports/heartbeat.ts'
@@ -8,22 +8,22 @@ import { ManualClock } from '../../testing/manual-clock.ts'
 import {
   CHECK_INTERVAL_MS,
   DEBOUNCE_MS,
+  DEFAULT_HEARTBEATS_PER_MINUTE,
   GRACE_AFTER_STALL_MS,
+  HEARTBEAT_RETRY_DELAYS_MS,
   type HeartbeatFailure,
   HeartbeatScheduler,
-  MAX_PER_MINUTE,
-  RETRY_AFTER_MS,
   SEND_TIMEOUT_MS,
 } from './heartbeats-out.ts'
 import { FakeSender } from './testing/fake-sender.ts'
 
 const MINUTE = 60_000
-const HEALTHY: HealthResult = { well: true, early: false, reasons: [] }
-const ILL: HealthResult = { well: false, early: false, reasons: ['The outbox is stuck.'] }
-const EARLY: HealthResult = { well: false, early: true, reasons: ['Too early.'] }
+const HEALTHY: HealthResult = { well: true, isStartingUp: false, reasons: [] }
+const ILL: HealthResult = { well: false, isStartingUp: false, reasons: ['The outbox is stuck.'] }
+const EARLY: HealthResult = { well: false, isStartingUp: true, reasons: ['Too early.'] }
 const DOWN: HeartbeatOutcome = { ok: false, code: 'unreachable', sentence: 'the connection failed (ECONNREFUSED)' }
 
-function setUp(proof: HealthResult, everyMs = MINUTE, maxPerMinute = MAX_PER_MINUTE) {
+function setUp(proof: HealthResult, everyMs = MINUTE, maxPerMinute = DEFAULT_HEARTBEATS_PER_MINUTE) {
   const clock = new ManualClock()
   const sender = new FakeSender('outside', clock)
   const failing: [string, HeartbeatFailure | undefined][] = []
@@ -33,17 +33,17 @@ function setUp(proof: HealthResult, everyMs = MINUTE, maxPerMinute = MAX_PER_MIN
     senders: [{ sender, everyMs, maxPerMinute }],
     prove: () => health.proof,
     name: 'pve-watch',
-    onFailing: (name, failure) => failing.push([name, failure]),
+    onFailureChange: (name, failure) => failing.push([name, failure]),
   })
   const startMs = clock.now().monoMs
   out.start()
   const become = (next: HealthResult) => {
     health.proof = next
-    out.healthMayHaveChanged()
+    out.scheduleHealthCheck()
   }
   /** Returns the heartbeats that were sent, each with its time in seconds. */
   const beats = () =>
-    sender.said.filter(({ kind }) => kind === 'beat').map(({ well, atMs }) => [well, (atMs - startMs) / 1000])
+    sender.messages.filter(({ kind }) => kind === 'beat').map(({ well, atMs }) => [well, (atMs - startMs) / 1000])
   return { clock, sender, failing, health, out, become, beats, startMs }
 }
 
@@ -51,7 +51,7 @@ describe('while the watchdog is healthy', () => {
   test('the start is signalled once, followed by a heartbeat every minute', async () => {
     const { clock, sender, out, beats } = setUp(HEALTHY)
     await clock.pass(3 * MINUTE)
-    expect(sender.said.map(({ kind }) => kind)).toEqual(['start', 'beat', 'beat', 'beat', 'beat'])
+    expect(sender.messages.map(({ kind }) => kind)).toEqual(['start', 'beat', 'beat', 'beat', 'beat'])
     expect(beats()).toEqual([
       [true, 0],
       [true, 60],
@@ -63,8 +63,8 @@ describe('while the watchdog is healthy', () => {
   })
 
   test('an Uptime Kuma push monitor with the same period stays up if a call is late, refused or lost', async () => {
-    const { callsAPeriod, maxPerMinute } = uptimeKumaDriver
-    const { clock, sender, out } = setUp(HEALTHY, MINUTE / callsAPeriod, maxPerMinute)
+    const { heartbeatsPerPeriod, maxPerMinute } = uptimeKumaDriver
+    const { clock, sender, out } = setUp(HEALTHY, MINUTE / heartbeatsPerPeriod, maxPerMinute)
     const heardMs: number[] = []
     let calls = 0
     sender.answer = async () => {
@@ -116,7 +116,7 @@ describe('when health changes', () => {
     await clock.pass(20_000)
     become(ILL)
     await clock.pass(1_000)
-    expect(sender.said.at(-1)).toMatchObject({ well: false, reasons: ['The outbox is stuck.'] })
+    expect(sender.messages.at(-1)).toMatchObject({ well: false, reasons: ['The outbox is stuck.'] })
     await clock.pass(79_000)
     become(HEALTHY)
     await clock.pass(MINUTE)
@@ -176,7 +176,7 @@ describe('a heartbeat that fails', () => {
     await clock.pass(30_000)
     sender.answer = async () => DOWN
     await clock.pass(3 * MINUTE)
-    const [first, second] = RETRY_AFTER_MS.map((ms) => ms / 1000) as [number, number]
+    const [first, second] = HEARTBEAT_RETRY_DELAYS_MS.map((ms) => ms / 1000) as [number, number]
     expect(beats().slice(1, 5)).toEqual([
       [true, 60],
       [true, 60 + first],
@@ -246,7 +246,7 @@ describe('a heartbeat that fails', () => {
     sender.answer = () => new Promise(() => {})
     await clock.pass(10 * MINUTE)
     expect(beats().length).toBeGreaterThan(3)
-    expect(other.said.filter(({ kind }) => kind === 'beat')).toHaveLength(11)
+    expect(other.messages.filter(({ kind }) => kind === 'beat')).toHaveLength(11)
     expect(failing).toEqual([['outside', { code: 'timeout', sentence: 'the heartbeat timed out' }]])
     expect(SEND_TIMEOUT_MS).toBeLessThan(2 * MINUTE)
     await out.close()
@@ -308,11 +308,11 @@ describe('a reload', () => {
       await clock.pass(1_000)
     }
     // The first sender used two of the five calls, for the start signal and one heartbeat.
-    expect(sender.said).toHaveLength(2)
-    expect(again.said.map(({ kind }) => kind)).toEqual(['beat', 'beat', 'beat'])
+    expect(sender.messages).toHaveLength(2)
+    expect(again.messages.map(({ kind }) => kind)).toEqual(['beat', 'beat', 'beat'])
     out.reconfigure([])
     await clock.pass(10 * MINUTE)
-    expect(again.said).toHaveLength(3)
+    expect(again.messages).toHaveLength(3)
     expect(out.status()).toEqual([])
     await out.close()
   })
@@ -364,13 +364,13 @@ test('heartbeats are always sequential, at most five per minute, and end with th
         const { well: truth = true } = steps.at(-1) ?? {}
         sender.answer = async () => ({ ok: true })
         await clock.pass(everyMs + 2 * MINUTE)
-        const times = sender.said.map(({ atMs }) => atMs - startMs)
+        const times = sender.messages.map(({ atMs }) => atMs - startMs)
         for (const [index, ms] of times.entries()) {
-          const sixth = times[index + MAX_PER_MINUTE]
+          const sixth = times[index + DEFAULT_HEARTBEATS_PER_MINUTE]
           if (sixth !== undefined) expect(sixth - ms).toBeGreaterThanOrEqual(MINUTE)
         }
         expect(sender.max).toBe(1)
-        expect(sender.said.at(-1)?.well).toBe(truth)
+        expect(sender.messages.at(-1)?.well).toBe(truth)
         await out.close()
       },
     ),

@@ -1,4 +1,4 @@
-import type { HealthResult } from '../../../core/alerts/heartbeats/proof.ts'
+import type { HealthResult } from '../../../core/alerts/heartbeats/health-checks.ts'
 import type { OutgoingHeartbeatStatus } from '../../../ports/alerting.ts'
 import type { Clock } from '../../../ports/clock.ts'
 import type { HeartbeatOutcome, HeartbeatReport, HeartbeatSender } from '../../../ports/heartbeat.ts'
@@ -13,7 +13,7 @@ export type OutgoingHeartbeat = {
 
 export type HeartbeatFailure = { readonly code: string; readonly sentence: string }
 
-type HeartbeatSchedulerParts = {
+type HeartbeatSchedulerDeps = {
   readonly clock: Clock
   readonly senders: readonly OutgoingHeartbeat[]
   /** Returns the current health of the watchdog. This function must be fast, because it is called every few seconds. */
@@ -24,7 +24,7 @@ type HeartbeatSchedulerParts = {
    * Called when a heartbeat fails after all retries, or fails for a new reason. It is also called, with `failure`
    * undefined, when sending succeeds again.
    */
-  readonly onFailing?: (heartbeat: string, failure: HeartbeatFailure | undefined) => void
+  readonly onFailureChange?: (heartbeat: string, failure: HeartbeatFailure | undefined) => void
 }
 
 /** Health changes within this time are reported together, because several checks often fail at once. */
@@ -35,16 +35,16 @@ export const DEBOUNCE_MS = 250
  * once when a check fails.
  */
 export class HeartbeatScheduler {
-  readonly #parts: HeartbeatSchedulerParts
+  readonly #deps: HeartbeatSchedulerDeps
   readonly #debounceTimer: WakeTimer
   readonly #loops = new Map<string, HeartbeatLoop>()
   readonly #closingLoops = new Set<Promise<void>>()
   #isDebouncing = false
   #started = false
 
-  constructor(parts: HeartbeatSchedulerParts) {
-    this.#parts = parts
-    this.#debounceTimer = new WakeTimer(parts.clock, () => {
+  constructor(deps: HeartbeatSchedulerDeps) {
+    this.#deps = deps
+    this.#debounceTimer = new WakeTimer(deps.clock, () => {
       this.#isDebouncing = false
       for (const loop of this.#loops.values()) loop.checkNow()
     })
@@ -52,24 +52,24 @@ export class HeartbeatScheduler {
 
   start(): void {
     this.#started = true
-    for (const out of this.#parts.senders) this.#startLoop(out, undefined)
+    for (const heartbeat of this.#deps.senders) this.#startLoop(heartbeat, undefined)
   }
 
   /** Schedules a health check. If the health has changed, a heartbeat is sent immediately. */
-  healthMayHaveChanged(): void {
+  scheduleHealthCheck(): void {
     if (this.#isDebouncing || !this.#started) return
     this.#isDebouncing = true
-    this.#debounceTimer.setAfter(DEBOUNCE_MS)
+    this.#debounceTimer.scheduleIn(DEBOUNCE_MS)
   }
 
   /** Replaces the senders. A sender with an existing name inherits the rate limit state of the old one. */
   reconfigure(senders: readonly OutgoingHeartbeat[]): void {
-    const before = new Map(this.#loops)
+    const previous = new Map(this.#loops)
     this.#loops.clear()
-    for (const out of senders) this.#startLoop(out, before.get(out.sender.name))
-    for (const loop of before.values()) {
-      const ending = loop.close().finally(() => this.#closingLoops.delete(ending))
-      this.#closingLoops.add(ending)
+    for (const heartbeat of senders) this.#startLoop(heartbeat, previous.get(heartbeat.sender.name))
+    for (const loop of previous.values()) {
+      const closing = loop.close().finally(() => this.#closingLoops.delete(closing))
+      this.#closingLoops.add(closing)
     }
   }
 
@@ -84,9 +84,9 @@ export class HeartbeatScheduler {
     await Promise.all([...this.#closingLoops, ...[...this.#loops.values()].map((loop) => loop.close())])
   }
 
-  #startLoop(out: OutgoingHeartbeat, before: HeartbeatLoop | undefined): void {
-    const loop = new HeartbeatLoop(this.#parts, out, before)
-    this.#loops.set(out.sender.name, loop)
+  #startLoop(heartbeat: OutgoingHeartbeat, previous: HeartbeatLoop | undefined): void {
+    const loop = new HeartbeatLoop(this.#deps, heartbeat, previous)
+    this.#loops.set(heartbeat.sender.name, loop)
     loop.start()
   }
 }
@@ -99,7 +99,7 @@ export const CHECK_INTERVAL_MS = 10_000
  */
 export const SEND_TIMEOUT_MS = 90_000
 /** The retry delays after a failed heartbeat. A retry is skipped if the next heartbeat is due first. */
-export const RETRY_AFTER_MS = [2_000, 8_000] as const
+export const HEARTBEAT_RETRY_DELAYS_MS = [2_000, 8_000] as const
 /** If a timer fires later than this, the whole process has stalled. */
 export const STALL_THRESHOLD_MS = 30_000
 /** How long unhealthy results are ignored after the process has stalled, because they may be based on stale data. */
@@ -109,7 +109,7 @@ type CallKind = 'start' | 'beat'
 
 /** Sends the heartbeats of one sender sequentially. */
 class HeartbeatLoop {
-  readonly #parts: HeartbeatSchedulerParts
+  readonly #deps: HeartbeatSchedulerDeps
   readonly #heartbeat: OutgoingHeartbeat
   readonly #rateLimiter: SendRateLimiter
   readonly #closing = new AbortController()
@@ -128,14 +128,14 @@ class HeartbeatLoop {
   #graceEndsAtMs = 0
 
   /** `before` is the loop that this one replaces after a reload. */
-  constructor(parts: HeartbeatSchedulerParts, out: OutgoingHeartbeat, before: HeartbeatLoop | undefined) {
-    this.#parts = parts
-    this.#heartbeat = out
-    this.#rateLimiter = before === undefined ? new SendRateLimiter(out.maxPerMinute) : before.#rateLimiter
-    this.#lastAttempt = before === undefined ? undefined : before.#lastAttempt
-    this.#reportedFailureCode = before === undefined ? undefined : before.#reportedFailureCode
-    this.#sendsStartSignal = before === undefined
-    this.#dueMs = parts.clock.now().monoMs
+  constructor(deps: HeartbeatSchedulerDeps, heartbeat: OutgoingHeartbeat, previous: HeartbeatLoop | undefined) {
+    this.#deps = deps
+    this.#heartbeat = heartbeat
+    this.#rateLimiter = previous === undefined ? new SendRateLimiter(heartbeat.maxPerMinute) : previous.#rateLimiter
+    this.#lastAttempt = previous === undefined ? undefined : previous.#lastAttempt
+    this.#reportedFailureCode = previous === undefined ? undefined : previous.#reportedFailureCode
+    this.#sendsStartSignal = previous === undefined
+    this.#dueMs = deps.clock.now().monoMs
   }
 
   start(): void {
@@ -151,8 +151,8 @@ class HeartbeatLoop {
     const { name, type } = this.#heartbeat.sender
     if (this.#lastAttempt === undefined) return { name, type }
     const { wallMs, outcome } = this.#lastAttempt
-    const words = outcome.ok ? {} : { sentence: outcome.sentence }
-    return { name, type, lastSentMs: wallMs, lastOk: outcome.ok, ...words }
+    const errorFields = outcome.ok ? {} : { sentence: outcome.sentence }
+    return { name, type, lastSentMs: wallMs, lastOk: outcome.ok, ...errorFields }
   }
 
   async close(): Promise<void> {
@@ -163,18 +163,18 @@ class HeartbeatLoop {
 
   async #run(): Promise<void> {
     if (this.#sendsStartSignal && this.#heartbeat.sender.start !== undefined)
-      await this.#call('start', this.#parts.prove())
+      await this.#call('start', this.#deps.prove())
     while (!this.#closing.signal.aborted) {
       this.#sleepAbort = new AbortController()
-      const proof = this.#parts.prove()
-      const waitMs = this.#waitMs(proof)
-      if (waitMs <= 0) await this.#sendHeartbeat(proof)
+      const health = this.#deps.prove()
+      const waitMs = this.#waitMs(health)
+      if (waitMs <= 0) await this.#sendHeartbeat(health)
       else await this.#sleep(Math.min(waitMs, CHECK_INTERVAL_MS))
     }
   }
 
   async #sleep(ms: number): Promise<void> {
-    const { clock } = this.#parts
+    const { clock } = this.#deps
     const dueMs = clock.now().monoMs + ms
     await clock.sleep(ms, this.#sleepAbort.signal)
     const nowMs = clock.now().monoMs
@@ -182,29 +182,30 @@ class HeartbeatLoop {
   }
 
   /** Returns the time until the next heartbeat, assuming that the health does not change. */
-  #waitMs(proof: HealthResult): number {
-    const nowMs = this.#parts.clock.now().monoMs
-    if (proof.early || (!proof.well && nowMs < this.#graceEndsAtMs)) return CHECK_INTERVAL_MS
-    const changed = this.#lastReportedHealthy !== proof.well
-    const wantedMs = changed ? nowMs : Math.min(this.#dueMs, this.#retryAtMs ?? Number.POSITIVE_INFINITY)
-    return Math.max(wantedMs, this.#rateLimiter.nextAllowedMs(nowMs)) - nowMs
+  #waitMs(health: HealthResult): number {
+    const nowMs = this.#deps.clock.now().monoMs
+    if (health.isStartingUp || (!health.well && nowMs < this.#graceEndsAtMs)) return CHECK_INTERVAL_MS
+    const changed = this.#lastReportedHealthy !== health.well
+    const nextSendMs = changed ? nowMs : Math.min(this.#dueMs, this.#retryAtMs ?? Number.POSITIVE_INFINITY)
+    return Math.max(nextSendMs, this.#rateLimiter.nextAllowedMs(nowMs)) - nowMs
   }
 
-  async #sendHeartbeat(proof: HealthResult): Promise<void> {
-    const { clock } = this.#parts
-    const begunMs = clock.now().monoMs
-    const retry = this.#retryAtMs !== undefined && this.#lastReportedHealthy === proof.well && begunMs < this.#dueMs
-    if (!retry) {
+  async #sendHeartbeat(health: HealthResult): Promise<void> {
+    const { clock } = this.#deps
+    const startedMs = clock.now().monoMs
+    const isRetry =
+      this.#retryAtMs !== undefined && this.#lastReportedHealthy === health.well && startedMs < this.#dueMs
+    if (!isRetry) {
       this.#failedAttempts = 0
-      this.#dueMs = begunMs + this.#heartbeat.everyMs
+      this.#dueMs = startedMs + this.#heartbeat.everyMs
     }
-    this.#lastReportedHealthy = proof.well
+    this.#lastReportedHealthy = health.well
     this.#retryAtMs = undefined
-    const outcome = await this.#call('beat', proof)
+    const outcome = await this.#call('beat', health)
     if (this.#closing.signal.aborted) return
     if (outcome.ok) return this.#reportRecovery()
     this.#failedAttempts += 1
-    const pauseMs = RETRY_AFTER_MS[this.#failedAttempts - 1]
+    const pauseMs = HEARTBEAT_RETRY_DELAYS_MS[this.#failedAttempts - 1]
     const nowMs = clock.now().monoMs
     if (pauseMs !== undefined && nowMs + Math.max(pauseMs, outcome.retryAfterMs ?? 0) < this.#dueMs) {
       this.#retryAtMs = nowMs + pauseMs
@@ -212,19 +213,19 @@ class HeartbeatLoop {
     }
     if (this.#reportedFailureCode === outcome.code) return
     this.#reportedFailureCode = outcome.code
-    this.#parts.onFailing?.(this.#heartbeat.sender.name, { code: outcome.code, sentence: outcome.sentence })
+    this.#deps.onFailureChange?.(this.#heartbeat.sender.name, { code: outcome.code, sentence: outcome.sentence })
   }
 
   #reportRecovery(): void {
     if (this.#reportedFailureCode === undefined) return
     this.#reportedFailureCode = undefined
-    this.#parts.onFailing?.(this.#heartbeat.sender.name, undefined)
+    this.#deps.onFailureChange?.(this.#heartbeat.sender.name, undefined)
   }
 
-  async #call(kind: CallKind, proof: HealthResult): Promise<HeartbeatOutcome> {
-    const { clock, name } = this.#parts
+  async #call(kind: CallKind, health: HealthResult): Promise<HeartbeatOutcome> {
+    const { clock, name } = this.#deps
     const { wallMs, monoMs } = clock.now()
-    const report = { well: proof.well, reasons: proof.reasons, sender: name }
+    const report = { well: health.well, reasons: health.reasons, sender: name }
     const outcome = await this.#callWithTimeout(kind, report)
     const nowMs = clock.now().monoMs
     if (!outcome.ok && outcome.retryAfterMs !== undefined)
@@ -238,16 +239,17 @@ class HeartbeatLoop {
   /** Calls the sender with a timeout, so that the call always returns. */
   async #callWithTimeout(kind: CallKind, report: HeartbeatReport): Promise<HeartbeatOutcome> {
     const { sender } = this.#heartbeat
-    const call = new AbortController()
-    const end = () => call.abort()
-    this.#closing.signal.addEventListener('abort', end, { once: true })
-    if (this.#closing.signal.aborted) end()
-    const limit = this.#parts.clock
-      .sleep(SEND_TIMEOUT_MS, call.signal)
+    const controller = new AbortController()
+    const abort = () => controller.abort()
+    this.#closing.signal.addEventListener('abort', abort, { once: true })
+    if (this.#closing.signal.aborted) abort()
+    const timeout = this.#deps.clock
+      .sleep(SEND_TIMEOUT_MS, controller.signal)
       .then((): HeartbeatOutcome => ({ ok: false, code: 'timeout', sentence: 'the heartbeat timed out' }))
-    const sending = kind === 'start' ? sender.start?.(report, call.signal) : sender.beat(report, call.signal)
+    const sending =
+      kind === 'start' ? sender.start?.(report, controller.signal) : sender.beat(report, controller.signal)
     try {
-      return await Promise.race([sending ?? limit, limit])
+      return await Promise.race([sending ?? timeout, timeout])
     } catch {
       // An exception in one heartbeat sender must affect neither the other senders nor its own next attempt. The error
       // is not reported, because it may contain a secret.
@@ -257,8 +259,8 @@ class HeartbeatLoop {
         sentence: `the ${sender.type} heartbeat failed with an internal error`,
       }
     } finally {
-      end()
-      this.#closing.signal.removeEventListener('abort', end)
+      abort()
+      this.#closing.signal.removeEventListener('abort', abort)
     }
   }
 }
@@ -266,7 +268,7 @@ class HeartbeatLoop {
 /**
  * The default number of heartbeats per minute. It matches Healthchecks.io, which drops pings beyond five per minute.
  */
-export const MAX_PER_MINUTE = 5
+export const DEFAULT_HEARTBEATS_PER_MINUTE = 5
 const MINUTE_MS = 60_000
 /** The longest backoff that an external service can impose. */
 const MAX_BACKOFF_MS = 300_000
@@ -277,7 +279,7 @@ class SendRateLimiter {
   #sendTimesMs: readonly number[] = []
   #backoffUntilMs = 0
 
-  constructor(max = MAX_PER_MINUTE) {
+  constructor(max = DEFAULT_HEARTBEATS_PER_MINUTE) {
     this.#maxPerMinute = max
   }
 
@@ -292,7 +294,7 @@ class SendRateLimiter {
 
   nextAllowedMs(nowMs: number): number {
     const [oldest] = this.#sendTimesMs
-    const full = this.#sendTimesMs.length === this.#maxPerMinute && oldest !== undefined
-    return Math.max(nowMs, this.#backoffUntilMs, full ? oldest + MINUTE_MS : 0)
+    const isFull = this.#sendTimesMs.length === this.#maxPerMinute && oldest !== undefined
+    return Math.max(nowMs, this.#backoffUntilMs, isFull ? oldest + MINUTE_MS : 0)
   }
 }

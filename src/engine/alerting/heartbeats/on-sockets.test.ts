@@ -1,14 +1,14 @@
 import { afterEach, beforeEach, expect, test } from 'vitest'
 import { SystemClock } from '../../../app/system-clock.ts'
 import { InMemorySecret } from '../../../config/secret.ts'
-import type { HealthResult } from '../../../core/alerts/heartbeats/proof.ts'
+import type { HealthResult } from '../../../core/alerts/heartbeats/health-checks.ts'
 import { healthchecksDriver, schema } from '../../../drivers/heartbeats/healthchecks.ts'
 import { ChannelServer } from '../../../lab/servers/channels/channel-server.ts'
 import { HealthchecksEmulator, type LabCheck } from '../../../lab/servers/heartbeats/healthchecks.ts'
 import { HeartbeatScheduler } from './heartbeats-out.ts'
 
 const UUID = '5bf66975-d4c7-4bf5-bcc8-b8d8a82ea278'
-const HEALTHY: HealthResult = { well: true, early: false, reasons: [] }
+const HEALTHY: HealthResult = { well: true, isStartingUp: false, reasons: [] }
 
 let server: ChannelServer
 let check: LabCheck
@@ -20,7 +20,7 @@ beforeEach(async () => {
   const manners = new HealthchecksEmulator({
     pingKey: 'unused',
     bodyLimit: 10_000,
-    saysOkAnyway: false,
+    returnsOkOnError: false,
     nowMs: () => performance.now(),
   })
   check = manners.addCheck(UUID, 'watchdog')
@@ -34,7 +34,7 @@ beforeEach(async () => {
     senders: [{ sender, everyMs: 3_600_000 }],
     prove: () => proof,
     name: 'pve-watch',
-    onFailing: (_, failure) => failing.push(failure?.code),
+    onFailureChange: (_, failure) => failing.push(failure?.code),
   })
 })
 afterEach(async () => {
@@ -48,7 +48,7 @@ async function until(holds: () => boolean): Promise<void> {
 
 async function become(next: HealthResult, pings: number): Promise<void> {
   proof = next
-  out.healthMayHaveChanged()
+  out.scheduleHealthCheck()
   await until(() => check.pings.length === pings)
 }
 
@@ -57,8 +57,8 @@ test('an external check goes down with the reasons as soon as health is bad, and
   await until(() => check.pings.length === 2)
   expect(check.pings.map(({ action }) => action)).toEqual(['start', 'success'])
   // A run that is started but never finished would take the check down after its grace time.
-  expect(check).toMatchObject({ status: 'up', startedRun: undefined })
-  await become({ well: false, early: false, reasons: ['The state cannot be written.'] }, 3)
+  expect(check).toMatchObject({ status: 'up', activeRunId: undefined })
+  await become({ well: false, isStartingUp: false, reasons: ['The state cannot be written.'] }, 3)
   expect(check.status).toBe('down')
   expect(check.pings[2]?.body).toBe('pve-watch: not healthy\n- The state cannot be written.')
   await become(HEALTHY, 4)

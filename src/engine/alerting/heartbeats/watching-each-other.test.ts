@@ -3,17 +3,17 @@ import type { AddressInfo } from 'node:net'
 import { afterEach, describe, expect, test } from 'vitest'
 import { Secret } from '../../../config/secret.ts'
 import type { AlertUpdate } from '../../../core/alert-catalog/types.ts'
-import type { HealthResult } from '../../../core/alerts/heartbeats/proof.ts'
+import type { HealthResult } from '../../../core/alerts/heartbeats/health-checks.ts'
 import { schema, watchdogDriver } from '../../../drivers/heartbeats/watchdog.ts'
 import type { AlertStore } from '../../../ports/alert-store.ts'
 import type { HeartbeatOutcome, HeartbeatReport, HeartbeatSender } from '../../../ports/heartbeat.ts'
 import { ManualClock } from '../../testing/manual-clock.ts'
 import { HeartbeatMonitor } from './heartbeats-in.ts'
 import { HeartbeatScheduler } from './heartbeats-out.ts'
-import { FakeRecordStore } from './testing/kept-store.ts'
+import { FakeRecordStore } from './testing/fake-record-store.ts'
 
 const MINUTE = 60_000
-const HEALTHY: HealthResult = { well: true, early: false, reasons: [] }
+const HEALTHY: HealthResult = { well: true, isStartingUp: false, reasons: [] }
 
 /** The heartbeat parts of one watchdog, which both expects heartbeats from its peer and sends its own. */
 class Instance {
@@ -97,8 +97,8 @@ describe('two watchdogs that monitor each other', () => {
   test('an unhealthy watchdog is reported by the other, which stays healthy', async () => {
     const { clock, a, b } = pair()
     await clock.pass(10 * MINUTE)
-    a.proof = { well: false, early: false, reasons: ['A critical alert has remained undelivered for 11 min.'] }
-    a.out.healthMayHaveChanged()
+    a.proof = { well: false, isStartingUp: false, reasons: ['A critical alert has remained undelivered for 11 min.'] }
+    a.out.scheduleHealthCheck()
     await clock.pass(1_000)
     expect(b.received()).toEqual(['firing HeartbeatIll a'])
     expect(b.emitted[0]?.annotations.description).toBe(
@@ -106,7 +106,7 @@ describe('two watchdogs that monitor each other', () => {
     )
     await clock.pass(60 * MINUTE)
     a.proof = HEALTHY
-    a.out.healthMayHaveChanged()
+    a.out.scheduleHealthCheck()
     await clock.pass(1_000)
     expect(b.received()).toEqual(['firing HeartbeatIll a', 'resolved HeartbeatIll a'])
     expect(a.received()).toEqual([])

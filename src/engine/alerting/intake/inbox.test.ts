@@ -1,7 +1,7 @@
 import { expect, it } from 'vitest'
 import type { InboxRow } from '../../../ports/alert-store.ts'
 import type { Clock } from '../../../ports/clock.ts'
-import type { AlertTransaction } from '../ledger.ts'
+import type { AlertTransaction } from '../transaction-runner.ts'
 import { InboxProcessor } from './inbox.ts'
 
 it.each([0.1, 1, 10])('inbox rows are read about as often as they are processed when a row takes %d ms', (rowMs) => {
@@ -17,8 +17,8 @@ it.each([0.1, 1, 10])('inbox rows are read about as often as they are processed 
       read += page.length
       return page
     },
-    ownIncidentsAbout: () => [],
-    removeInbox(ids: readonly number[]) {
+    findWatchdogIncidents: () => [],
+    removeInboxRows(ids: readonly number[]) {
       waiting = waiting.filter(({ id }) => !ids.includes(id))
       monoMs += rowMs
     },

@@ -3,12 +3,12 @@ import {
   isResentPeriodically,
   withoutOccurrenceLabel,
   withoutSeverityLabel,
-} from '../../../core/alerts/delivery/states.ts'
+} from '../../../core/alerts/delivery/alertmanager-state.ts'
+import { applyAlertUpdate, applyLoopedBackAlert, applyNote } from '../../../core/alerts/incidents/apply-update.ts'
 import { eventKey } from '../../../core/alerts/incidents/incident.ts'
-import { applyAlertUpdate, applyLoopedBackAlert, applyNote } from '../../../core/alerts/incidents/take-update.ts'
 import type { InboxRow } from '../../../ports/alert-store.ts'
 import type { Clock } from '../../../ports/clock.ts'
-import type { AlertTransaction } from '../ledger.ts'
+import type { AlertTransaction } from '../transaction-runner.ts'
 import { writeIncidentChange } from './incidents.ts'
 
 const MAX_ROWS = 64
@@ -30,21 +30,21 @@ export class InboxProcessor {
   }
 
   /** Processes some rows, and returns true if more may be left. */
-  take(work: AlertTransaction): boolean {
-    const begunMs = this.#clock.now().monoMs
+  take(tx: AlertTransaction): boolean {
+    const startedMs = this.#clock.now().monoMs
     this.#currentRowId = undefined
-    const singly = Math.max(0, this.#rowsToIsolate - 1)
-    work.after(() => {
-      this.#rowsToIsolate = singly
+    const remainingToIsolate = Math.max(0, this.#rowsToIsolate - 1)
+    tx.after(() => {
+      this.#rowsToIsolate = remainingToIsolate
     })
     // The batch size doubles each time, because a row may hold one alert or fifty, and unprocessed rows must be read
     // again.
     for (let count = 1; count <= MAX_ROWS; count *= 2) {
-      const rows = work.rows.inbox(count + this.#skippedRowIds.size).filter(({ id }) => !this.#skippedRowIds.has(id))
+      const rows = tx.rows.inbox(count + this.#skippedRowIds.size).filter(({ id }) => !this.#skippedRowIds.has(id))
       for (const row of rows) {
         this.#currentRowId = row.id
-        processRow(work, row)
-        if (this.#rowsToIsolate > 0 || this.#clock.now().monoMs - begunMs > BATCH_TIME_LIMIT_MS) return true
+        processRow(tx, row)
+        if (this.#rowsToIsolate > 0 || this.#clock.now().monoMs - startedMs > BATCH_TIME_LIMIT_MS) return true
       }
       if (rows.length < count) return false
     }
@@ -57,60 +57,62 @@ export class InboxProcessor {
    * the error.
    */
   failed(): number | 'looking' | undefined {
-    const at = this.#currentRowId
-    if (at === undefined || this.#skippedRowIds.size >= MAX_SKIPPED_ROWS) return undefined
+    const rowId = this.#currentRowId
+    if (rowId === undefined || this.#skippedRowIds.size >= MAX_SKIPPED_ROWS) return undefined
     if (this.#rowsToIsolate === 0) {
       this.#rowsToIsolate = MAX_ROWS
       return 'looking'
     }
-    this.#skippedRowIds.add(at)
-    return at
+    this.#skippedRowIds.add(rowId)
+    return rowId
   }
 }
 
 const MAX_TIMELINE_ENTRIES = 50
 
 /** Turns a row of the inbox into incidents and their events, and removes it. */
-function processRow(work: AlertTransaction, row: InboxRow): void {
-  const heardMs = Math.min(row.receivedMs, work.nowMs)
-  for (const incoming of row.incoming) processItem(work, incoming, heardMs)
-  work.rows.removeInbox([row.id])
+function processRow(tx: AlertTransaction, row: InboxRow): void {
+  const receivedMs = Math.min(row.receivedMs, tx.nowMs)
+  for (const item of row.incoming) processItem(tx, item, receivedMs)
+  tx.rows.removeInboxRows([row.id])
 }
 
-function processItem(work: AlertTransaction, incoming: InboxItem, heardMs: number): void {
-  const { rows } = work
-  if (incoming.kind === 'note') {
-    const { host, device } = incoming
-    const about = rows.ownIncidentsAbout({ host, device })
-    for (const step of applyNote(incoming, about)) writeIncidentChange(work, step, heardMs)
+function processItem(tx: AlertTransaction, item: InboxItem, receivedMs: number): void {
+  const { rows } = tx
+  if (item.kind === 'note') {
+    const { host, device } = item
+    const relatedIncidents = rows.findWatchdogIncidents({ host, device })
+    for (const change of applyNote(item, relatedIncidents)) writeIncidentChange(tx, change, receivedMs)
     return
   }
-  if (incoming.source === 'drill') return work.after(() => work.effects.canaryReturned(incoming))
-  for (const step of incidentChangesOf(work, incoming, heardMs)) writeIncidentChange(work, step, heardMs)
+  if (item.source === 'drill') return tx.after(() => tx.effects.onDrillAlertReceived(item))
+  for (const change of computeIncidentChanges(tx, item, receivedMs)) writeIncidentChange(tx, change, receivedMs)
 }
 
-function incidentChangesOf(work: AlertTransaction, heard: AlertUpdate, heardMs: number) {
-  const { rows, setup } = work
-  const mayReturn = setup.policy.channels.some(({ loops }) => loops)
-  const update = mayReturn ? withoutAddedSeverity(rows, heard) : heard
+function computeIncidentChanges(tx: AlertTransaction, receivedUpdate: AlertUpdate, receivedMs: number) {
+  const { rows, setup } = tx
+  const canLoopBack = setup.policy.channels.some(({ loopsBack }) => loopsBack)
+  const update = canLoopBack ? withoutAddedSeverity(rows, receivedUpdate) : receivedUpdate
   const { fingerprint, status } = update
-  const bare = withoutOccurrenceLabel(heard)
-  const moment = bare && withoutAddedSeverity(rows, bare)
-  const shown = moment && rows.lastIncident(moment.fingerprint)
-  if (moment !== undefined && shown !== undefined) {
-    return [applyLoopedBackAlert(moment, shown, rows.timeline(shown.id, MAX_TIMELINE_ENTRIES))]
+  const unlabeledUpdate = withoutOccurrenceLabel(receivedUpdate)
+  const oneOffUpdate = unlabeledUpdate && withoutAddedSeverity(rows, unlabeledUpdate)
+  const originalIncident = oneOffUpdate && rows.lastIncident(oneOffUpdate.fingerprint)
+  if (oneOffUpdate !== undefined && originalIncident !== undefined) {
+    return [
+      applyLoopedBackAlert(oneOffUpdate, originalIncident, rows.timeline(originalIncident.id, MAX_TIMELINE_ENTRIES)),
+    ]
   }
-  const known = {
+  const history = {
     firing: rows.firingIncident(fingerprint),
     last: rows.lastIncident(fingerprint),
     wasNotified: () => {
-      const key = eventKey({ ...update, id: 0 }, status, heardMs)
-      return setup.routing.receivers.some((receiver) => rows.knowsEvent(receiver, key))
+      const key = eventKey({ ...update, id: 0 }, status, receivedMs)
+      return setup.routing.receivers.some((receiver) => rows.hasReceiverEvent(receiver, key))
     },
-    mayReturn,
+    canLoopBack,
     story: (incident: number) => rows.timeline(incident, MAX_TIMELINE_ENTRIES),
   }
-  return applyAlertUpdate(update, known, heardMs)
+  return applyAlertUpdate(update, history, receivedMs)
 }
 
 /**
@@ -119,8 +121,11 @@ function incidentChangesOf(work: AlertTransaction, heard: AlertUpdate, heardMs: 
  */
 function withoutAddedSeverity(rows: AlertTransaction['rows'], update: AlertUpdate): AlertUpdate {
   if (update.source !== 'alertmanager' || rows.lastIncident(update.fingerprint) !== undefined) return update
-  const bare = withoutSeverityLabel(update)
-  const known = bare && rows.lastIncident(bare.fingerprint)
-  const isOurs = known !== undefined && isResentPeriodically(known) && known.labels.severity === undefined
-  return bare !== undefined && isOurs ? bare : update
+  const strippedUpdate = withoutSeverityLabel(update)
+  const originalIncident = strippedUpdate && rows.lastIncident(strippedUpdate.fingerprint)
+  const wasForwarded =
+    originalIncident !== undefined &&
+    isResentPeriodically(originalIncident) &&
+    originalIncident.labels.severity === undefined
+  return strippedUpdate !== undefined && wasForwarded ? strippedUpdate : update
 }

@@ -1,17 +1,22 @@
 import type { Incident } from '../../../core/alert-catalog/types.ts'
-import { countsAsDelivered } from '../../../core/alerts/delivery/chain.ts'
+import { countsAsDelivered } from '../../../core/alerts/delivery/escalation.ts'
 import {
   type IncidentChange,
   isStoredIncident,
   nextReminderMs,
   type TimelineLine,
 } from '../../../core/alerts/incidents/incident.ts'
-import { applyMuteCause, notifiableEvents, reevaluateMuting, whyMuted } from '../../../core/alerts/routing/muting.ts'
+import {
+  applyMuteCause,
+  describeMuteCause,
+  notifiableEvents,
+  reevaluateMuting,
+} from '../../../core/alerts/routing/muting.ts'
 import { isDeferredByQuietHours } from '../../../core/alerts/routing/routing.ts'
 import { queueEventForReceivers, quietHoursEndMs } from '../grouping/groups.ts'
-import { reviewNotificationsOf } from '../grouping/notifications.ts'
-import { type AlertTransaction, addTimelineEntries } from '../ledger.ts'
+import { reviewIncidentNotifications } from '../grouping/notifications.ts'
 import { joinProblem } from '../problems/records.ts'
+import { type AlertTransaction, addTimelineEntries } from '../transaction-runner.ts'
 
 // This file writes incidents, and re-evaluates them when a reminder is due or their muting has changed.
 
@@ -21,26 +26,26 @@ const DISABLED_TIMELINE_ENTRY: TimelineLine = {
 }
 
 /** Stores one change of an incident and queues the resulting notifications. */
-export function writeIncidentChange(work: AlertTransaction, step: IncidentChange, atMs = work.nowMs): Incident {
-  const fresh = !isStoredIncident(step.incident)
-  const cause = fresh ? work.muting.causeOf(work.rows, step.incident, work.nowMs) : undefined
-  const row = fresh ? applyMuteCause(step.incident, cause, work.nowMs) : step.incident
-  const incident = isStoredIncident(row) ? row : work.rows.insertIncident(row)
-  if (!fresh) work.rows.updateIncident(incident)
-  const off = isDisabled(work, incident)
+export function writeIncidentChange(tx: AlertTransaction, change: IncidentChange, atMs = tx.nowMs): Incident {
+  const isNew = !isStoredIncident(change.incident)
+  const cause = isNew ? tx.muting.findMuteCause(tx.rows, change.incident, tx.nowMs) : undefined
+  const row = isNew ? applyMuteCause(change.incident, cause, tx.nowMs) : change.incident
+  const incident = isStoredIncident(row) ? row : tx.rows.insertIncident(row)
+  if (!isNew) tx.rows.updateIncident(incident)
+  const disabled = isDisabled(tx, incident)
   const lines = [
-    ...step.lines,
-    ...(cause === undefined ? [] : [{ kind: 'muted' as const, sentence: whyMuted(cause) }]),
-    ...(off && fresh ? [DISABLED_TIMELINE_ENTRY] : []),
+    ...change.lines,
+    ...(cause === undefined ? [] : [{ kind: 'muted' as const, sentence: describeMuteCause(cause) }]),
+    ...(disabled && isNew ? [DISABLED_TIMELINE_ENTRY] : []),
   ]
-  addTimelineEntries(work, incident.id, lines, atMs)
-  const inhibitedOthers = work.muting.inhibits(incident)
-  work.muting.note(incident)
-  scheduleMutingSweep(work, incident, inhibitedOthers)
-  if (off) return incident
-  if (fresh) joinProblem(work, incident)
-  for (const kind of notifiableEvents(incident, step.events)) queueEventForReceivers(work, incident, kind, atMs)
-  if (incident.status === 'resolved' && !fresh) reviewNotificationsOf(work, incident.id)
+  addTimelineEntries(tx, incident.id, lines, atMs)
+  const wasInhibiting = tx.muting.inhibits(incident)
+  tx.muting.note(incident)
+  scheduleMutingSweep(tx, incident, wasInhibiting)
+  if (disabled) return incident
+  if (isNew) joinProblem(tx, incident)
+  for (const kind of notifiableEvents(incident, change.events)) queueEventForReceivers(tx, incident, kind, atMs)
+  if (incident.status === 'resolved' && !isNew) reviewIncidentNotifications(tx, incident.id)
   return incident
 }
 
@@ -49,52 +54,48 @@ function isDisabled({ setup }: AlertTransaction, { source, labels }: Incident): 
 }
 
 /** Schedules a re-evaluation of muted alerts if this incident has started or stopped inhibiting others. */
-function scheduleMutingSweep(work: AlertTransaction, incident: Incident, inhibitedOthers: boolean): void {
-  const inhibits = work.muting.inhibits(incident)
-  if (inhibits && !inhibitedOthers) work.after(() => work.effects.lookAgain('firing'))
+function scheduleMutingSweep(tx: AlertTransaction, incident: Incident, wasInhibiting: boolean): void {
+  const inhibits = tx.muting.inhibits(incident)
+  if (inhibits && !wasInhibiting) tx.after(() => tx.effects.reevaluateMuting('firing'))
   // A silenced incident inhibits fewer alerts than before.
   const inhibitsLess = !inhibits || incident.muted?.by === 'silence'
-  if (
-    inhibitsLess &&
-    (inhibitedOthers || incident.status === 'resolved') &&
-    work.rows.countInhibitedBy(incident.id) > 0
-  ) {
-    work.after(() => work.effects.lookAgain('muted'))
+  if (inhibitsLess && (wasInhibiting || incident.status === 'resolved') && tx.rows.countInhibitedBy(incident.id) > 0) {
+    tx.after(() => tx.effects.reevaluateMuting('muted'))
   }
 }
 
 const REMINDER_BATCH_SIZE = 100
 
 /** Sends reminders for incidents that are still firing and unacknowledged. Returns true if more may be due. */
-export function sendDueReminders(work: AlertTransaction): boolean {
-  const due = work.rows.remindersDue(work.nowMs, REMINDER_BATCH_SIZE)
-  for (const incident of due) sendReminder(work, incident)
+export function sendDueReminders(tx: AlertTransaction): boolean {
+  const due = tx.rows.incidentsDueForReminder(tx.nowMs, REMINDER_BATCH_SIZE)
+  for (const incident of due) sendReminder(tx, incident)
   return due.length === REMINDER_BATCH_SIZE
 }
 
-function sendReminder(work: AlertTransaction, incident: Incident): void {
-  const { rows, setup, nowMs } = work
-  const step = reevaluateMuting(incident, work.muting.causeOf(rows, incident, nowMs), nowMs)
-  if (step !== undefined) {
-    writeIncidentChange(work, step)
+function sendReminder(tx: AlertTransaction, incident: Incident): void {
+  const { rows, setup, nowMs } = tx
+  const change = reevaluateMuting(incident, tx.muting.findMuteCause(rows, incident, nowMs), nowMs)
+  if (change !== undefined) {
+    writeIncidentChange(tx, change)
     return
   }
   const { remindAtMs = nowMs, ...rest } = incident
-  if (isDeferredByQuietHours(setup.policy.quietHours, incident.severity, setup.quietMinute(nowMs))) {
-    return rows.updateIncident({ ...rest, remindAtMs: quietHoursEndMs(work) })
+  if (isDeferredByQuietHours(setup.policy.quietHours, incident.severity, setup.quietHoursMinuteOfDay(nowMs))) {
+    return rows.updateIncident({ ...rest, remindAtMs: quietHoursEndMs(tx) })
   }
   const nextMs = nextReminderMs(incident, setup.policy.remindEveryMs, nowMs)
   rows.updateIncident({ ...rest, remindAtMs: nextMs })
-  if (setup.reminds?.(incident) === false) return
-  if (nextMs !== undefined && !isStillUndelivered(work, incident))
-    queueEventForReceivers(work, incident, 'reminder', remindAtMs)
+  if (setup.shouldRemind?.(incident) === false) return
+  if (nextMs !== undefined && !isStillUndelivered(tx, incident))
+    queueEventForReceivers(tx, incident, 'reminder', remindAtMs)
 }
 
 /** Reports whether a notification is still undelivered, in which case no reminder is sent. */
 function isStillUndelivered({ rows }: AlertTransaction, { id }: Incident): boolean {
   return rows
-    .openNotificationsOf(id)
-    .some((notification) => !rows.deliveriesOf(notification.id).some(countsAsDelivered))
+    .listOpenNotifications(id)
+    .some((notification) => !rows.listNotificationDeliveries(notification.id).some(countsAsDelivered))
 }
 
 const SWEEP_PAGE_SIZE = 100
@@ -108,9 +109,9 @@ export class MutingSweep {
   readonly #rerunRequested = { muted: false, firing: false }
 
   /** Requests a re-evaluation of which alerts are muted. If one is already running, the new one starts afterwards. */
-  ask(at: 'muted' | 'firing'): void {
-    if (this.#cursors[at] === undefined) this.#cursors[at] = 0
-    else this.#rerunRequested[at] = true
+  ask(scope: 'muted' | 'firing'): void {
+    if (this.#cursors[scope] === undefined) this.#cursors[scope] = 0
+    else this.#rerunRequested[scope] = true
   }
 
   /** Reloads the silences. The dispatcher calls this first, so that all its decisions use the current ones. */
@@ -120,32 +121,32 @@ export class MutingSweep {
   }
 
   /** Re-evaluates muting for one page of incidents, and returns true if more pages are left. */
-  look(work: AlertTransaction): boolean {
+  inspect(tx: AlertTransaction): boolean {
     if (this.#cursors.muted !== undefined)
-      this.#processPage(work, 'muted', (from) => work.rows.mutedIncidents(from, SWEEP_PAGE_SIZE))
+      this.#processPage(tx, 'muted', (cursor) => tx.rows.mutedIncidents(cursor, SWEEP_PAGE_SIZE))
     else if (this.#cursors.firing !== undefined)
-      this.#processPage(work, 'firing', (from) => work.rows.firingIncidents(from, SWEEP_PAGE_SIZE))
+      this.#processPage(tx, 'firing', (cursor) => tx.rows.firingIncidents(cursor, SWEEP_PAGE_SIZE))
     return this.#cursors.muted !== undefined || this.#cursors.firing !== undefined
   }
 
-  #processPage(work: AlertTransaction, at: 'muted' | 'firing', read: (from: number) => readonly Incident[]): void {
-    const page = read(this.#cursors[at] ?? 0)
+  #processPage(tx: AlertTransaction, scope: 'muted' | 'firing', read: (cursor: number) => readonly Incident[]): void {
+    const page = read(this.#cursors[scope] ?? 0)
     for (const incident of page) {
-      const step = reevaluateMuting(incident, work.muting.causeOf(work.rows, incident, work.nowMs), work.nowMs)
-      if (step !== undefined) writeIncidentChange(work, step)
-      else scheduleMissingReminder(work, incident)
+      const change = reevaluateMuting(incident, tx.muting.findMuteCause(tx.rows, incident, tx.nowMs), tx.nowMs)
+      if (change !== undefined) writeIncidentChange(tx, change)
+      else scheduleMissingReminder(tx, incident)
     }
     const last = page.at(-1)
     // The cursor only advances after the commit, so that a failed page is not skipped.
-    work.after(() => {
-      this.#cursors[at] = page.length < SWEEP_PAGE_SIZE || last === undefined ? this.#restart(at) : last.id
+    tx.after(() => {
+      this.#cursors[scope] = page.length < SWEEP_PAGE_SIZE || last === undefined ? this.#restart(scope) : last.id
     })
   }
 
-  #restart(at: 'muted' | 'firing'): number | undefined {
-    const again = this.#rerunRequested[at]
-    this.#rerunRequested[at] = false
-    return again ? 0 : undefined
+  #restart(scope: 'muted' | 'firing'): number | undefined {
+    const shouldRerun = this.#rerunRequested[scope]
+    this.#rerunRequested[scope] = false
+    return shouldRerun ? 0 : undefined
   }
 }
 

@@ -1,5 +1,5 @@
 import { describe, expect, test } from 'vitest'
-import { AlertBench } from '../../testing/alert-bench.ts'
+import { AlertHarness } from '../../testing/alert-harness.ts'
 import { alertUpdate, HOUR, MINUTE } from '../../testing/alert-samples.ts'
 
 const SILENCE = { matchers: ['host=pve1'], forMs: 2 * HOUR, by: 'anna', comment: 'a new disk' }
@@ -7,7 +7,7 @@ const on = (host: string) => ({ labels: { host } })
 
 describe('a silence', () => {
   test('a silence mutes new alerts, and those still firing are sent when it ends', async () => {
-    const bench = await new AlertBench().start()
+    const bench = await new AlertHarness().start()
     expect(bench.path.silence(SILENCE)).toMatchObject({ ok: true, code: 'silenced', id: 1 })
     await bench.take(
       alertUpdate('HostDown', on('pve1')),
@@ -26,7 +26,7 @@ describe('a silence', () => {
   })
 
   test('a silence mutes alerts that already fire, which are sent again when it ends', async () => {
-    const bench = await new AlertBench({ policy: { remindEveryMs: 30 * MINUTE } }).start()
+    const bench = await new AlertHarness({ policy: { remindEveryMs: 30 * MINUTE } }).start()
     await bench.take(alertUpdate('HostDown', { ...on('pve1'), startsMs: bench.wallMs }))
     const { id = 0 } = bench.path.silence(SILENCE)
     await bench.pass(HOUR)
@@ -41,7 +41,7 @@ describe('a silence', () => {
   })
 
   test('a silence that starts during the group wait suppresses the alert', async () => {
-    const bench = await new AlertBench({ policy: { groupWaitMs: 30_000 } }).start()
+    const bench = await new AlertHarness({ policy: { groupWaitMs: 30_000 } }).start()
     await bench.take(alertUpdate('HostDown', on('pve1')))
     bench.path.silence(SILENCE)
     await bench.pass(MINUTE)
@@ -52,7 +52,7 @@ describe('a silence', () => {
   })
 
   test('a silence suppresses even an emergency, including its resolution', async () => {
-    const bench = await new AlertBench().start()
+    const bench = await new AlertHarness().start()
     bench.path.silence({ ...SILENCE, matchers: ['severity=emergency'] })
     await bench.take(alertUpdate('OutletNotOn', { severity: 'emergency' }))
     await bench.take(alertUpdate('OutletNotOn', { severity: 'emergency', status: 'resolved' }))
@@ -62,12 +62,12 @@ describe('a silence', () => {
   })
 
   test('a silence survives a restart, and its muted alerts are sent if it expired in the meantime', async () => {
-    const bench = await new AlertBench().start()
+    const bench = await new AlertHarness().start()
     bench.path.silence(SILENCE)
     await bench.take(alertUpdate('HostDown', on('pve1')))
     await bench.stop()
     await bench.pass(3 * HOUR)
-    const next = await new AlertBench({ store: bench.store, clock: bench.clock }).start()
+    const next = await new AlertHarness({ store: bench.store, clock: bench.clock }).start()
     await next.pass(MINUTE)
     expect(next.channel('chat').received).toEqual(['firing HostDown'])
     await next.stop()
@@ -80,21 +80,21 @@ describe('a silence', () => {
     [{ forMs: Number.NaN }, 'invalid-time'],
     [{ forMs: 4e10 }, 'invalid-time'],
   ])('an invalid silence is refused: %j', async (more, code) => {
-    const bench = await new AlertBench().start()
+    const bench = await new AlertHarness().start()
     expect(bench.path.silence({ ...SILENCE, ...more })).toMatchObject({ ok: false, code })
     expect(bench.path.silences()).toEqual([])
     await bench.stop()
   })
 
   test('a silence with too many matchers is refused', async () => {
-    const bench = await new AlertBench().start()
+    const bench = await new AlertHarness().start()
     const matchers = Array.from({ length: 51 }, () => 'host=a')
     expect(bench.path.silence({ ...SILENCE, matchers })).toMatchObject({ ok: false, code: 'invalid-matcher' })
     await bench.stop()
   })
 
   test('a silence is listed until it ends', async () => {
-    const bench = await new AlertBench().start()
+    const bench = await new AlertHarness().start()
     bench.path.silence(SILENCE)
     expect(bench.path.silences()).toMatchObject([{ id: 1, by: 'anna', endsMs: bench.wallMs + 2 * HOUR }])
     await bench.pass(2 * HOUR + 1)
@@ -115,7 +115,7 @@ describe('a dead host', () => {
   const service = alertUpdate('ServiceDown', { labels: { guest: '100' } })
 
   test('a dead host inhibits and counts the alerts of its guests and their services', async () => {
-    const bench = await new AlertBench({ policy }).start()
+    const bench = await new AlertHarness({ policy }).start()
     await bench.take(alertUpdate('HostDown', on('pve1')), guest, service)
     await bench.pass(MINUTE)
     expect(bench.channel('chat').alerts).toMatchObject([{ labels: { alertname: 'HostDown' }, folded: 2 }])
@@ -125,7 +125,7 @@ describe('a dead host', () => {
   })
 
   test('a dead host also inhibits guest alerts that are still in their group wait', async () => {
-    const bench = await new AlertBench({ policy }).start()
+    const bench = await new AlertHarness({ policy }).start()
     await bench.take(guest)
     await bench.pass(10_000)
     await bench.take(alertUpdate('HostDown', on('pve1')))
@@ -135,7 +135,7 @@ describe('a dead host', () => {
   })
 
   test('inhibited alerts that still fire are sent when the host recovers', async () => {
-    const bench = await new AlertBench({ policy }).start()
+    const bench = await new AlertHarness({ policy }).start()
     await bench.take(alertUpdate('HostDown', on('pve1')), guest, alertUpdate('Disk', on('pve1')))
     await bench.pass(MINUTE)
     await bench.take(alertUpdate('Disk', { ...on('pve1'), status: 'resolved' }))
@@ -146,7 +146,7 @@ describe('a dead host', () => {
   })
 
   test('an alert that is inhibited after it was sent gets no reminder, but its resolution is sent', async () => {
-    const bench = await new AlertBench({ policy: { ...policy, remindEveryMs: HOUR } }).start()
+    const bench = await new AlertHarness({ policy: { ...policy, remindEveryMs: HOUR } }).start()
     await bench.take({ ...guest, startsMs: bench.wallMs })
     await bench.pass(MINUTE)
     await bench.take(alertUpdate('HostDown', { ...on('pve1'), startsMs: bench.wallMs }))
@@ -159,7 +159,7 @@ describe('a dead host', () => {
   })
 
   test('a dead host inhibits neither an emergency nor another host', async () => {
-    const bench = await new AlertBench({ policy }).start()
+    const bench = await new AlertHarness({ policy }).start()
     await bench.take(
       alertUpdate('HostDown', on('pve1')),
       alertUpdate('OutletNotOn', { ...on('pve1'), severity: 'emergency' }),
@@ -175,7 +175,7 @@ describe('a dead host', () => {
       { source: ['alertname=A'], target: ['alertname=B'], equal: [] },
       { source: ['alertname=B'], target: ['alertname=A'], equal: [] },
     ]
-    const bench = await new AlertBench({ policy: { inhibitions: circle } }).start()
+    const bench = await new AlertHarness({ policy: { inhibitions: circle } }).start()
     await bench.take(alertUpdate('A'), alertUpdate('B'))
     await bench.pass(HOUR)
     expect(bench.channel('chat').received).toEqual(['firing A'])
@@ -183,10 +183,10 @@ describe('a dead host', () => {
   })
 
   test('inhibition by a dead host survives a restart', async () => {
-    const bench = await new AlertBench({ policy }).start()
+    const bench = await new AlertHarness({ policy }).start()
     await bench.take(alertUpdate('HostDown', on('pve1')))
     await bench.stop()
-    const next = await new AlertBench({ policy, store: bench.store, clock: bench.clock }).start()
+    const next = await new AlertHarness({ policy, store: bench.store, clock: bench.clock }).start()
     await next.take(guest)
     await next.pass(MINUTE)
     expect(next.channel('chat').received).toEqual(['firing HostDown'])
@@ -201,7 +201,7 @@ describe('quiet hours', () => {
   const warning = { severity: 'warning' as const }
 
   test('quiet hours hold non-critical alerts and send them in one digest in the morning', async () => {
-    const bench = await new AlertBench({ policy: { quietHours: hours, groupBy: [] } }).start()
+    const bench = await new AlertHarness({ policy: { quietHours: hours, groupBy: [] } }).start()
     await bench.take(alertUpdate('Disk', { ...warning, startsMs: bench.wallMs }), alertUpdate('HostDown'))
     await bench.pass(HOUR)
     await bench.take(alertUpdate('Backup', warning), alertUpdate('Disk', { ...warning, status: 'resolved' }))
@@ -215,7 +215,7 @@ describe('quiet hours', () => {
   })
 
   test('quiet hours do not hold an alert that becomes critical, or send it as firing after it is resolved', async () => {
-    const bench = await new AlertBench({ policy: { quietHours: hours } }).start()
+    const bench = await new AlertHarness({ policy: { quietHours: hours } }).start()
     await bench.take(alertUpdate('Disk', warning))
     await bench.pass(HOUR)
     await bench.take(alertUpdate('Disk', { severity: 'critical' }))
@@ -228,7 +228,7 @@ describe('quiet hours', () => {
 
   test('quiet hours also delay reminders', async () => {
     const policy = { quietHours: hours, remindEveryMs: 2 * HOUR }
-    const bench = await new AlertBench({ policy }).start()
+    const bench = await new AlertHarness({ policy }).start()
     await bench.take(alertUpdate('Disk', { ...warning, startsMs: bench.wallMs }))
     await bench.pass(morning)
     expect(bench.channel('chat').received).toEqual(['firing Disk'])
@@ -238,7 +238,7 @@ describe('quiet hours', () => {
   test('alerts keep waiting if a daylight saving change extends the quiet hours', async () => {
     let shift = 0
     const minuteOfDay = (wallMs: number) => (Math.floor(wallMs / MINUTE) + shift) % 1_440
-    const bench = await new AlertBench({ policy: { quietHours: hours }, minuteOfDay }).start()
+    const bench = await new AlertHarness({ policy: { quietHours: hours }, minuteOfDay }).start()
     await bench.take(alertUpdate('Disk', warning))
     shift = 1_440 - 60
     await bench.pass(morning)

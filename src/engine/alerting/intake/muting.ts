@@ -69,12 +69,12 @@ export class Muting {
 
   /** Reloads the silences, and returns true if a previously active silence has ended. */
   readSilences(rows: AlertRows, nowMs: number): boolean {
-    const before = this.#silenceIds
+    const previousIds = this.#silenceIds
     this.#silences = rows.silences(nowMs).flatMap((silence) => parseSilence(silence) ?? [])
     this.#silenceIds = new Set(
       this.#silences.filter(({ silence }) => silence.endsMs > nowMs).map(({ silence }) => silence.id),
     )
-    return [...before].some((id) => !this.#silenceIds.has(id))
+    return [...previousIds].some((id) => !this.#silenceIds.has(id))
   }
 
   /** Updates the cache. It must be called for every incident that is written. */
@@ -84,8 +84,8 @@ export class Muting {
   }
 
   #cacheIncident(incident: Incident): void {
-    const known = this.#firing.get(incident.id)
-    for (const key of known?.keys ?? []) this.#removeSource(key, incident.id)
+    const cached = this.#firing.get(incident.id)
+    for (const key of cached?.keys ?? []) this.#removeSource(key, incident.id)
     this.#firing.delete(incident.id)
     if (incident.status !== 'firing' || this.#routing === undefined) return
     const keys = inhibitionSourceKeys(this.#routing, incident)
@@ -107,10 +107,10 @@ export class Muting {
     return (this.#firing.get(incident.id)?.keys.length ?? 0) > 0
   }
 
-  causeOf(rows: AlertRows, incident: Incident | NewIncident, nowMs: number): MuteCause | undefined {
+  findMuteCause(rows: AlertRows, incident: Incident | NewIncident, nowMs: number): MuteCause | undefined {
     const silence = findMatchingSilence(this.#silences, incident, nowMs)
     if (silence !== undefined) return { by: 'silence', silence }
-    const id = this.#sourceOf(incident)
+    const id = this.#findInhibitor(incident)
     const source = id === undefined ? undefined : rows.incidents([id])[0]
     return source?.status === 'firing' ? { by: 'inhibition', source } : undefined
   }
@@ -125,16 +125,16 @@ export class Muting {
    * Follows the chain of inhibitions and returns the incident at its root, which is the only one that people are
    * notified of.
    */
-  #sourceOf(incident: Incident | NewIncident): number | undefined {
+  #findInhibitor(incident: Incident | NewIncident): number | undefined {
     if (this.#routing === undefined) return undefined
-    const own = 'id' in incident ? incident.id : undefined
+    const incidentId = 'id' in incident ? incident.id : undefined
     let found: number | undefined
     for (const key of inhibitionTargetKeys(this.#routing, incident)) {
-      let tries = 0
+      let examinedCount = 0
       for (const source of this.#sources.get(key) ?? []) {
-        tries += 1
-        if (tries > MAX_SOURCES_EXAMINED) break
-        const root = source === own ? undefined : this.#rootOf(source, own)
+        examinedCount += 1
+        if (examinedCount > MAX_SOURCES_EXAMINED) break
+        const root = source === incidentId ? undefined : this.#findRootInhibitor(source, incidentId)
         if (root === undefined) continue
         // Prefer the incident that already inhibits this one, if it still applies.
         if (incident.muted?.by === 'inhibition' && incident.muted.id === root) return root
@@ -144,13 +144,13 @@ export class Muting {
     return found
   }
 
-  #rootOf(source: number, own: number | undefined): number | undefined {
-    let at = source
-    for (let steps = 0; steps < MAX_INHIBITION_DEPTH; steps += 1) {
-      const next = this.#firing.get(at)?.inhibitedBy
-      if (next === undefined || !this.#firing.has(next)) return at
-      if (next === own) return undefined
-      at = next
+  #findRootInhibitor(source: number, incidentId: number | undefined): number | undefined {
+    let current = source
+    for (let depth = 0; depth < MAX_INHIBITION_DEPTH; depth += 1) {
+      const next = this.#firing.get(current)?.inhibitedBy
+      if (next === undefined || !this.#firing.has(next)) return current
+      if (next === incidentId) return undefined
+      current = next
     }
     return undefined
   }

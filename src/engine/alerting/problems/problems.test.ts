@@ -5,11 +5,11 @@ import type { AlertSeverity, AlertUpdate, Labels } from '../../../core/alert-cat
 import type { AlertPolicy } from '../../../core/alerts/policy.ts'
 import { DEAD_HOST_INHIBITIONS } from '../../../core/alerts/routing/muting.ts'
 import type { PowerRequest } from '../../../core/state/features/power.ts'
-import { AlertBench, BenchClock, type BenchOptions } from '../../testing/alert-bench.ts'
-import { refusedWith } from '../../testing/alert-channel.ts'
+import { fakeSendFailure } from '../../testing/alert-channel.ts'
+import { AlertHarness, type AlertHarnessOptions, SkewableClock } from '../../testing/alert-harness.ts'
 import { alertUpdate, channelPolicy, HOUR, MINUTE, receiverPolicy } from '../../testing/alert-samples.ts'
-import { SETTLE_MS } from './follow.ts'
 import { MAX_PROBLEM_MEMBERS } from './records.ts'
+import { CONSEQUENCE_GRACE_MS } from './tracker.ts'
 
 function own(name: string, summary: string, labels: Labels, severity: AlertSeverity = 'critical'): AlertUpdate {
   const annotations = { summary, runbook_url: `docs/runbook.md#${name.toLowerCase()}` }
@@ -24,7 +24,7 @@ const MARGIN = own('PveMarginZero', 'No vote to spare', {}, 'warning')
 const QUORUM = own('PveQuorumLost', 'Quorum is lost', {})
 
 let state = healthySiteState()
-const benches: AlertBench[] = []
+const benches: AlertHarness[] = []
 afterEach(async () => {
   for (const bench of benches.splice(0)) await bench.stop()
 })
@@ -34,10 +34,10 @@ function setVerdict(host: string, verdict: 'up' | 'down'): void {
 }
 
 /** Starts an alert path whose channel `chat` can edit, while `mail` cannot. */
-async function start(policy: Partial<AlertPolicy> = {}, options: BenchOptions = {}) {
-  const clock = new BenchClock()
-  clock.wallErrorMs = NOON.wallMs - clock.now().wallMs
-  const bench = new AlertBench({
+async function start(policy: Partial<AlertPolicy> = {}, options: AlertHarnessOptions = {}) {
+  const clock = new SkewableClock()
+  clock.wallClockOffsetMs = NOON.wallMs - clock.now().wallMs
+  const bench = new AlertHarness({
     clock,
     site: () => ({ state, now: NOON, clusters: [] }),
     policy: {
@@ -53,7 +53,7 @@ async function start(policy: Partial<AlertPolicy> = {}, options: BenchOptions = 
 }
 
 /** Starts an alert path, and lets pve2 fail. */
-async function withFailedHost(policy: Partial<AlertPolicy> = {}, before?: (bench: AlertBench) => unknown) {
+async function withFailedHost(policy: Partial<AlertPolicy> = {}, before?: (bench: AlertHarness) => unknown) {
   state = healthySiteState()
   const bench = await start(policy)
   await before?.(bench)
@@ -62,15 +62,15 @@ async function withFailedHost(policy: Partial<AlertPolicy> = {}, before?: (bench
   return bench
 }
 
-async function recover(bench: AlertBench, ...alerts: AlertUpdate[]): Promise<void> {
+async function recover(bench: AlertHarness, ...alerts: AlertUpdate[]): Promise<void> {
   setVerdict('pve2', 'up')
   await bench.take(...[DOWN, ...alerts].map(resolved))
   await bench.pass(10_000)
 }
 
-const posts = (bench: AlertBench, channel: string) =>
+const posts = (bench: AlertHarness, channel: string) =>
   bench.channel(channel).requests.flatMap(({ message, edit }) => (edit === undefined ? [message.title] : []))
-const lastText = (bench: AlertBench, channel: string) => bench.channel(channel).alerts.at(-1)?.description
+const lastText = (bench: AlertHarness, channel: string) => bench.channel(channel).alerts.at(-1)?.description
 const BACK = expect.stringMatching(/^pve2 is back after/)
 
 test('a consequence edits the message about its cause, and is named in the summary where nothing can be edited', async () => {
@@ -123,7 +123,7 @@ test('a consequence that outlasts its cause becomes a problem of its own', async
   await bench.take(NOT_STARTED)
   await recover(bench)
   expect(posts(bench, 'mail')).toEqual(['pve2 is down'])
-  await bench.pass(SETTLE_MS)
+  await bench.pass(CONSEQUENCE_GRACE_MS)
   await bench.take(resolved(NOT_STARTED))
   const statuses = bench.channel('mail').taken.map(({ status, title }) => `${status} ${title}`.replace(/ after.*/, ''))
   expect(statuses.slice(1).toSorted()).toEqual([
@@ -137,14 +137,14 @@ test('a turn for the worse that outlasts its cause is posted again, because its 
   const bench = await withFailedHost()
   await bench.take(QUORUM)
   await recover(bench)
-  await bench.pass(SETTLE_MS + 20_000)
+  await bench.pass(CONSEQUENCE_GRACE_MS + 20_000)
   expect(posts(bench, 'chat')).toEqual(['pve2 is down', 'Quorum is lost', 'Quorum is lost'])
 })
 
 test('a problem does not end as resolved while the alert of its cause still fires', async () => {
   const bench = await withFailedHost()
   setVerdict('pve2', 'up')
-  await bench.pass(SETTLE_MS + 20_000)
+  await bench.pass(CONSEQUENCE_GRACE_MS + 20_000)
   expect(bench.channel('mail').taken.map(({ status }) => status)).not.toContain('resolved')
 })
 
@@ -236,7 +236,7 @@ const chain = (until: 'delivered' | 'acknowledged') => ({
 
 test('a problem is escalated once if its first channel fails, and its end follows', async () => {
   const bench = await withFailedHost(chain('delivered'), (each) => {
-    each.channel('chat').answer = () => refusedWith('not-found', { advice: 'never' })
+    each.channel('chat').answer = () => fakeSendFailure('not-found', { retryAdvice: 'never' })
   })
   await bench.take(MARGIN)
   await recover(bench, MARGIN)
@@ -303,7 +303,7 @@ test('what quiet hours have held back is not sent in the morning if the summary 
 test('a message that can no longer be edited is posted again when there is more to say', async () => {
   const bench = await withFailedHost()
   bench.channel('chat').answer = ({ edit }) =>
-    edit === 'chat-1' ? refusedWith('not-found', { advice: 'anew' }) : undefined
+    edit === 'chat-1' ? fakeSendFailure('not-found', { retryAdvice: 'anew' }) : undefined
   await bench.take(MARGIN)
   await bench.pass(10_000)
   expect(posts(bench, 'chat')).toEqual(['pve2 is down', 'pve2 is down'])

@@ -1,8 +1,8 @@
 import type { ChannelPolicy } from '../../../core/alerts/policy.ts'
-import { list } from '../../../core/phrase.ts'
+import { formatList } from '../../../core/format.ts'
 import type { Clock } from '../../../ports/clock.ts'
 import type { SendOutcome } from '../../../ports/notifier.ts'
-import type { AlertObservation } from '../parts.ts'
+import type { AlertObservation } from '../deps.ts'
 
 // This file derives the health of the channels and the uplink from real deliveries, and reports changes.
 
@@ -30,14 +30,14 @@ export type ChannelHealthUpdate = { readonly health: ChannelHealth; readonly obs
 
 export function updateChannelHealth(
   channel: string,
-  before: ChannelHealth,
+  previous: ChannelHealth,
   outcome: SendOutcome,
   { nowMs, failures, pauseMs }: { readonly nowMs: number; readonly failures: number; readonly pauseMs: number },
 ): ChannelHealthUpdate {
   if (outcome.ok) {
-    const { lastError } = before
+    const { lastError } = previous
     const health = { failures: 0, lastDeliveredMs: nowMs, lastError }
-    if (before.told !== true) return { health }
+    if (previous.told !== true) return { health }
     return {
       health,
       observation: { code: 'channel-works', channel, sentence: `The channel ${channel} is working again.` },
@@ -45,17 +45,17 @@ export function updateChannelHealth(
   }
   const { code, sentence } = outcome
   const failing = !MESSAGE_FAILURE_CODES.includes(code)
-  const failingSinceMs = before.failingSinceMs ?? (failing ? nowMs : undefined)
-  const isLong = failingSinceMs !== undefined && nowMs - failingSinceMs >= REPORT_FAILING_AFTER_MS
+  const failingSinceMs = previous.failingSinceMs ?? (failing ? nowMs : undefined)
+  const isReportable = failingSinceMs !== undefined && nowMs - failingSinceMs >= REPORT_FAILING_AFTER_MS
   const health: ChannelHealth = {
-    ...before,
+    ...previous,
     failures,
     lastError: { code, sentence },
     failingSinceMs,
     ...(pauseMs > 0 ? { pausedUntilMs: nowMs + pauseMs } : {}),
-    ...(isLong ? { told: true } : {}),
+    ...(isReportable ? { told: true } : {}),
   }
-  if (!isLong || before.told === true) return { health }
+  if (!isReportable || previous.told === true) return { health }
   return {
     health,
     observation: { code: 'channel-failing', channel, sentence: `The channel ${channel} is failing: ${sentence}` },
@@ -70,13 +70,13 @@ export function parseStoredHealth(value: unknown, nowMs: number, maxPauseMs: num
   if (typeof value !== 'object' || value === null) return INITIAL_CHANNEL_HEALTH
   const { failures, failingSinceMs, lastDeliveredMs, lastError, pausedUntilMs, told } = value as Partial<ChannelHealth>
   if (typeof failures !== 'number') return INITIAL_CHANNEL_HEALTH
-  const paused = typeof pausedUntilMs === 'number' && pausedUntilMs - nowMs <= maxPauseMs
+  const isPauseValid = typeof pausedUntilMs === 'number' && pausedUntilMs - nowMs <= maxPauseMs
   return {
     failures,
     ...(typeof failingSinceMs === 'number' ? { failingSinceMs } : {}),
     ...(typeof lastDeliveredMs === 'number' ? { lastDeliveredMs } : {}),
     ...(typeof lastError?.code === 'string' && typeof lastError.sentence === 'string' ? { lastError } : {}),
-    ...(paused ? { pausedUntilMs } : {}),
+    ...(isPauseValid ? { pausedUntilMs } : {}),
     ...(told === true ? { told } : {}),
   }
 }
@@ -104,29 +104,29 @@ export class UplinkMonitor {
   /** Records the result of an attempt, and returns the observation to report, if any. */
   note(channel: ChannelPolicy, outcome: SendOutcome, nowMs: number): AlertObservation | undefined {
     if (channel.local) return undefined
-    const unreached = !outcome.ok && UNREACHABLE_CODES.includes(outcome.code)
-    const failingSinceMs = unreached ? (this.#channels.get(channel.name)?.failingSinceMs ?? nowMs) : undefined
+    const isUnreachable = !outcome.ok && UNREACHABLE_CODES.includes(outcome.code)
+    const failingSinceMs = isUnreachable ? (this.#channels.get(channel.name)?.failingSinceMs ?? nowMs) : undefined
     this.#channels.set(channel.name, { atMs: nowMs, failingSinceMs })
-    const recent = [...this.#channels].filter(([, { atMs }]) => nowMs - atMs < MAX_ATTEMPT_AGE_MS)
+    const recentAttempts = [...this.#channels].filter(([, { atMs }]) => nowMs - atMs < MAX_ATTEMPT_AGE_MS)
     // Any response, even an error, proves that the uplink works.
-    if (this.#down !== false && !unreached) {
+    if (this.#down !== false && !isUnreachable) {
       this.#down = false
       return { code: 'uplink-back', sentence: `The internet uplink is working again: ${channel.name} is reachable.` }
     }
     if (this.#down === true) return undefined
-    const unreachable = recent.every(
+    const allUnreachable = recentAttempts.every(
       ([, { failingSinceMs: sinceMs }]) => sinceMs !== undefined && nowMs - sinceMs >= UPLINK_DOWN_MS,
     )
-    if (!unreachable) return undefined
+    if (!allUnreachable) return undefined
     this.#down = true
-    const names = list(recent.map(([name]) => name))
+    const names = formatList(recentAttempts.map(([name]) => name))
     const sentence = `The internet uplink appears to be down: ${names} cannot be reached. Messages are queued until it is back.`
     return { code: 'uplink-down', sentence }
   }
 
   /** Forgets the channels that are no longer configured. */
-  forget(isThere: (channel: string) => boolean): void {
-    for (const name of this.#channels.keys()) if (!isThere(name)) this.#channels.delete(name)
+  forget(isConfigured: (channel: string) => boolean): void {
+    for (const name of this.#channels.keys()) if (!isConfigured(name)) this.#channels.delete(name)
   }
 }
 
@@ -151,8 +151,8 @@ export class AlertHealthReporter {
     const nowMs = this.#clock.now().monoMs
     if (code === 'dead-letter-gone') this.#reportedMs.delete(channel)
     else if (code === 'dead-letter') {
-      const before = this.#reportedMs.get(channel)
-      if (before !== undefined && nowMs - before < DEAD_LETTER_REPORT_INTERVAL_MS) return
+      const previous = this.#reportedMs.get(channel)
+      if (previous !== undefined && nowMs - previous < DEAD_LETTER_REPORT_INTERVAL_MS) return
       this.#reportedMs.set(channel, nowMs)
     }
     this.#onObserved(observation)

@@ -1,20 +1,20 @@
 import { describe, expect, test } from 'vitest'
-import { AlertBench } from '../../testing/alert-bench.ts'
-import { refusedWith } from '../../testing/alert-channel.ts'
+import { fakeSendFailure } from '../../testing/alert-channel.ts'
+import { AlertHarness } from '../../testing/alert-harness.ts'
 import { alertUpdate, channelPolicy, HOUR, MINUTE } from '../../testing/alert-samples.ts'
 
-const CHANNELS = [channelPolicy('alertmanager', { loops: true }), channelPolicy('chat'), channelPolicy('mail')]
+const CHANNELS = [channelPolicy('alertmanager', { loopsBack: true }), channelPolicy('chat'), channelPolicy('mail')]
 const DAILY = { everyMs: 24 * HOUR }
 
 /** Advances the clock by `ms` and returns the result of the promise. */
-async function over<T>(bench: AlertBench, promise: Promise<T>, ms: number): Promise<T> {
+async function over<T>(bench: AlertHarness, promise: Promise<T>, ms: number): Promise<T> {
   await bench.pass(ms)
   return promise
 }
 
 describe('a drill', () => {
   test('a drill tests every channel and reports how each was verified', async () => {
-    const bench = await new AlertBench({ policy: { channels: CHANNELS } }).start()
+    const bench = await new AlertHarness({ policy: { channels: CHANNELS } }).start()
     bench.channel('chat').readBack = async () => ({ ok: true, found: true })
     bench.channel('alertmanager').answer = ({ message }) => {
       const canary = alertUpdate('WatchdogDrill', { source: 'drill', labels: { drill_id: message.key } })
@@ -33,16 +33,16 @@ describe('a drill', () => {
     expect(bench.channel('mail').taken).toMatchObject([{ kind: 'drill', alerts: [], status: 'notice' }])
     // The drill message does not create an alert.
     expect(bench.path.list({ limit: 9 })).toEqual([])
-    expect(bench.path.status()).toMatchObject({ drill: { ok: true }, drillOkMs: report.startedMs })
+    expect(bench.path.status()).toMatchObject({ drill: { ok: true }, lastSuccessfulDrillMs: report.startedMs })
     expect(bench.observed.at(-1)).toMatchObject({ code: 'drill-passed' })
     await bench.stop()
   })
 
   test('a drill fails if one channel fails, and reports which and why', async () => {
-    const bench = await new AlertBench({ policy: { channels: CHANNELS } }).start()
+    const bench = await new AlertHarness({ policy: { channels: CHANNELS } }).start()
     bench.channel('chat').readBack = async () => ({ ok: true, found: false })
     bench.channel('mail').answer = () =>
-      refusedWith('credentials-refused', { advice: 'never', sentence: 'it answered 401' })
+      fakeSendFailure('credentials-refused', { retryAdvice: 'never', sentence: 'it answered 401' })
     const report = await over(bench, bench.path.drill(undefined), 3 * MINUTE)
     expect(report.legs).toMatchObject([
       {
@@ -57,27 +57,27 @@ describe('a drill', () => {
       code: 'drill-failed',
       sentence: expect.stringContaining('mail: it answered 401'),
     })
-    expect(bench.path.status().drillOkMs).toBeUndefined()
+    expect(bench.path.status().lastSuccessfulDrillMs).toBeUndefined()
     await bench.stop()
   })
 
   test('a drill retries a temporary failure a few times', async () => {
-    const bench = await new AlertBench().start()
+    const bench = await new AlertHarness().start()
     let refusals = 2
     bench.channel('chat').answer = () => {
       refusals -= 1
-      return refusals >= 0 ? refusedWith('rate-limited', { retryAfterMs: 3_000 }) : undefined
+      return refusals >= 0 ? fakeSendFailure('rate-limited', { retryAfterMs: 3_000 }) : undefined
     }
     expect(await over(bench, bench.path.drill('chat'), MINUTE)).toMatchObject({ ok: true })
     expect(bench.channel('chat').requests).toHaveLength(3)
-    bench.channel('chat').answer = () => refusedWith('unreachable')
+    bench.channel('chat').answer = () => fakeSendFailure('unreachable')
     expect(await over(bench, bench.path.drill('chat'), MINUTE)).toMatchObject({ ok: false })
     expect(bench.channel('chat').requests).toHaveLength(6)
     await bench.stop()
   })
 
   test('a drill of one channel does not count as a full drill', async () => {
-    const bench = await new AlertBench({ policy: { channels: CHANNELS } }).start()
+    const bench = await new AlertHarness({ policy: { channels: CHANNELS } }).start()
     expect(await over(bench, bench.path.drill('mail'), MINUTE)).toMatchObject({
       legs: [{ channel: 'mail', ok: true }],
     })
@@ -90,7 +90,7 @@ describe('a drill', () => {
   })
 
   test('a drill request joins a drill that is already running', async () => {
-    const bench = await new AlertBench().start()
+    const bench = await new AlertHarness().start()
     const both = [bench.path.drill(undefined), bench.path.drill(undefined)]
     await bench.pass(MINUTE)
     expect(await both[0]).toBe(await both[1])
@@ -99,8 +99,8 @@ describe('a drill', () => {
   })
 
   test('a drill bypasses the queue and the retry backoff of a channel', async () => {
-    const bench = await new AlertBench().start()
-    bench.channel('chat').answer = () => refusedWith('unreachable')
+    const bench = await new AlertHarness().start()
+    bench.channel('chat').answer = () => fakeSendFailure('unreachable')
     await bench.take(alertUpdate('HostDown'))
     await bench.pass(HOUR)
     bench.channel('chat').answer = () => undefined
@@ -109,7 +109,7 @@ describe('a drill', () => {
   })
 
   test('a running drill is abandoned when the process stops', async () => {
-    const bench = await new AlertBench({ policy: { channels: CHANNELS } }).start()
+    const bench = await new AlertHarness({ policy: { channels: CHANNELS } }).start()
     const report = bench.path.drill(undefined)
     await bench.pass(1_000)
     await bench.stop()
@@ -120,11 +120,11 @@ describe('a drill', () => {
 
 describe('scheduled drills', () => {
   test('drills run once per period, and a restart does not reset the schedule', async () => {
-    const bench = await new AlertBench({ drill: DAILY }).start()
+    const bench = await new AlertHarness({ drill: DAILY }).start()
     await bench.pass(23 * HOUR)
     expect(bench.channel('chat').taken).toHaveLength(0)
     await bench.stop()
-    const next = await new AlertBench({ drill: DAILY, store: bench.store, clock: bench.clock }).start()
+    const next = await new AlertHarness({ drill: DAILY, store: bench.store, clock: bench.clock }).start()
     await next.pass(HOUR + 2 * MINUTE)
     expect(next.channel('chat').taken).toHaveLength(1)
     expect(next.path.status().drillDueMs).toBeGreaterThan(next.wallMs + 23 * HOUR)
@@ -134,11 +134,11 @@ describe('scheduled drills', () => {
   })
 
   test('a drill only runs after startup if it is overdue', async () => {
-    const bench = await new AlertBench({ drill: DAILY }).start()
+    const bench = await new AlertHarness({ drill: DAILY }).start()
     await bench.pass(HOUR)
     await bench.stop()
     await bench.pass(30 * HOUR)
-    const next = await new AlertBench({ drill: DAILY, store: bench.store, clock: bench.clock }).start()
+    const next = await new AlertHarness({ drill: DAILY, store: bench.store, clock: bench.clock }).start()
     await next.pass(MINUTE)
     expect(next.channel('chat').taken).toHaveLength(1)
     await next.stop()
@@ -146,7 +146,7 @@ describe('scheduled drills', () => {
 
   test('drills run at the configured time of day', async () => {
     // The test clock starts at 22:30.
-    const bench = await new AlertBench({ drill: { ...DAILY, atMinute: 8 * 60 } }).start()
+    const bench = await new AlertHarness({ drill: { ...DAILY, atMinute: 8 * 60 } }).start()
     const times: number[] = []
     bench.channel('chat').answer = () => {
       times.push(Math.floor(bench.wallMs / MINUTE) % 1_440)
@@ -158,7 +158,7 @@ describe('scheduled drills', () => {
   })
 
   test('a reload changes or stops the drill schedule', async () => {
-    const bench = await new AlertBench({ drill: { everyMs: 240 * HOUR } }).start()
+    const bench = await new AlertHarness({ drill: { everyMs: 240 * HOUR } }).start()
     await bench.pass(HOUR)
     const channels = [...bench.channels.values()]
     bench.path.reconfigure({ policy: bench.policy, channels, drill: { everyMs: 2 * HOUR } })
@@ -172,11 +172,11 @@ describe('scheduled drills', () => {
   })
 
   test('a successful drill is reported after a failed one', async () => {
-    const bench = await new AlertBench({ drill: DAILY }).start()
+    const bench = await new AlertHarness({ drill: DAILY }).start()
     const codes = () => bench.observed.filter(({ code }) => code.startsWith('drill')).map(({ code }) => code)
     await bench.pass(49 * HOUR)
     expect(codes()).toEqual(['drill-passed'])
-    bench.channel('chat').answer = () => refusedWith('unreachable')
+    bench.channel('chat').answer = () => fakeSendFailure('unreachable')
     await bench.pass(24 * HOUR)
     bench.channel('chat').answer = () => undefined
     await bench.pass(24 * HOUR)
@@ -186,8 +186,8 @@ describe('scheduled drills', () => {
 })
 
 test('a test message is tried once and not stored', async () => {
-  const bench = await new AlertBench({ policy: { channels: CHANNELS } }).start()
-  bench.channel('mail').answer = () => refusedWith('unreachable')
+  const bench = await new AlertHarness({ policy: { channels: CHANNELS } }).start()
+  bench.channel('mail').answer = () => fakeSendFailure('unreachable')
   expect(await over(bench, bench.path.test(undefined), MINUTE)).toMatchObject([
     { channel: 'alertmanager', ok: true, proof: 'accepted' },
     { channel: 'chat', ok: true },

@@ -2,23 +2,23 @@ import type { AlertUpdate } from '../../../core/alert-catalog/types.ts'
 import { composeTestMessage } from '../../../core/alerts/delivery/compose.ts'
 import { retryBackoffMs } from '../../../core/alerts/delivery/outcome.ts'
 import { nextTimeOfDayMs } from '../../../core/alerts/routing/routing.ts'
-import { durationText, list } from '../../../core/phrase.ts'
+import { formatDurationText, formatList } from '../../../core/format.ts'
 import type { ChannelTestResult, DrillReport } from '../../../ports/alerting.ts'
 import type { Clock } from '../../../ports/clock.ts'
 import type { Message, ReadBackResult, SendOutcome } from '../../../ports/notifier.ts'
 import type { DirectJob, DirectSender } from '../delivery/direct.ts'
-import type { TransactionRunner } from '../ledger.ts'
-import type { AlertingSetup, AlertObservation, DrillSettings } from '../parts.ts'
+import type { AlertingSetup, AlertObservation, DrillSettings } from '../deps.ts'
 import { Sleeper } from '../sleeper.ts'
+import type { TransactionRunner } from '../transaction-runner.ts'
 
-export type DrillParts = {
+export type DrillDeps = {
   readonly clock: Clock
   readonly ledger: TransactionRunner
   readonly setup: () => AlertingSetup
-  readonly canaries: TestMessageSender
+  readonly testMessageSender: TestMessageSender
   readonly random: () => number
   readonly observe: (observation: AlertObservation) => void
-  readonly localMinute: (wallMs: number) => number
+  readonly localMinuteOfDay: (wallMs: number) => number
 }
 
 type StoredDrillState = {
@@ -38,8 +38,8 @@ const STORE_KEY = 'state'
  * Runs drills, on schedule and on request. A drill verifies alert delivery by sending a test message through every
  * channel.
  */
-export class Drills {
-  readonly #parts: DrillParts
+export class DrillRunner {
+  readonly #deps: DrillDeps
   readonly #sleeper: Sleeper
   #settings: DrillSettings | undefined
   #storedState: StoredDrillState = {}
@@ -48,10 +48,10 @@ export class Drills {
   #loop: Promise<void> = Promise.resolve()
   #closed = false
 
-  constructor(parts: DrillParts, settings: DrillSettings | undefined) {
-    this.#parts = parts
+  constructor(deps: DrillDeps, settings: DrillSettings | undefined) {
+    this.#deps = deps
     this.#settings = settings
-    this.#sleeper = new Sleeper(parts.clock)
+    this.#sleeper = new Sleeper(deps.clock)
   }
 
   get last(): DrillReport | undefined {
@@ -67,8 +67,8 @@ export class Drills {
     return this.#settings === undefined ? undefined : this.#storedState.dueMs
   }
 
-  start(kept: unknown): void {
-    this.#storedState = parseDrillState(kept)
+  start(state: unknown): void {
+    this.#storedState = parseDrillState(state)
     this.#loop = this.#run()
   }
 
@@ -98,7 +98,7 @@ export class Drills {
   /** Sends a test message. Unlike a drill, it is tried only once and its result is not stored. */
   async test(channel: string | undefined): Promise<readonly ChannelTestResult[]> {
     return Promise.all(
-      this.#channels(channel).map((name) => this.#parts.canaries.leg(name, this.#buildMessage('test'), 1)),
+      this.#channels(channel).map((name) => this.#deps.testMessageSender.leg(name, this.#buildMessage('test'), 1)),
     )
   }
 
@@ -106,7 +106,7 @@ export class Drills {
     await this.#sleeper.sleep(STARTUP_DELAY_MS)
     while (!this.#closed) {
       this.#sleeper.arm()
-      const nowMs = this.#parts.ledger.nowMs()
+      const nowMs = this.#deps.ledger.nowMs()
       const dueMs = this.#scheduledDrillMs(nowMs)
       if (dueMs !== undefined && dueMs <= nowMs) await this.drill(undefined)
       else await this.#sleeper.sleep(Math.min(MAX_SLEEP_MS, (dueMs ?? Number.POSITIVE_INFINITY) - nowMs))
@@ -118,8 +118,8 @@ export class Drills {
     const settings = this.#settings
     if (settings === undefined || this.#channels(undefined).length === 0) return undefined
     const { dueMs } = this.#storedState
-    const atMostMs = nowMs + settings.everyMs + (settings.atMinute === undefined ? 0 : DAY_MS)
-    if (dueMs !== undefined && dueMs <= atMostMs) return dueMs
+    const latestAllowedMs = nowMs + settings.everyMs + (settings.atMinute === undefined ? 0 : DAY_MS)
+    if (dueMs !== undefined && dueMs <= latestAllowedMs) return dueMs
     const next = this.#nextDrillMs(settings, nowMs)
     this.#saveState({ ...this.#storedState, dueMs: next })
     return next
@@ -130,73 +130,73 @@ export class Drills {
     // Choose the day on which the configured time of day is closest to the current time plus the interval between
     // tests.
     const earliestMs = nowMs + Math.max(0, everyMs - DAY_MS / 2)
-    return nextTimeOfDayMs(atMinute, this.#parts.localMinute(earliestMs), earliestMs)
+    return nextTimeOfDayMs(atMinute, this.#deps.localMinuteOfDay(earliestMs), earliestMs)
   }
 
   async #runFullDrill(): Promise<DrillReport> {
     const settings = this.#settings
-    const nowMs = this.#parts.ledger.nowMs()
+    const nowMs = this.#deps.ledger.nowMs()
     // The next due time is stored first, so that a drill that crashes the process does not run again right after the
     // restart.
     if (settings !== undefined) this.#saveState({ ...this.#storedState, dueMs: this.#nextDrillMs(settings, nowMs) })
     const report = await this.#drillChannels(this.#channels(undefined))
     if (this.#closed) return report
-    const { failed: before } = this.#storedState
+    const { failed: previouslyFailed } = this.#storedState
     this.#saveState({
       ...this.#storedState,
       last: report,
       failed: !report.ok,
       ...(report.ok ? { okMs: report.startedMs } : {}),
     })
-    if (!report.ok) this.#parts.observe({ code: 'drill-failed', sentence: failureOf(report) })
-    else if (before !== false) this.#parts.observe({ code: 'drill-passed', sentence: describeSuccess(report) })
+    if (!report.ok) this.#deps.observe({ code: 'drill-failed', sentence: describeFailure(report) })
+    else if (previouslyFailed !== false) this.#deps.observe({ code: 'drill-passed', sentence: describeSuccess(report) })
     return report
   }
 
   async #drillChannels(channels: readonly string[]): Promise<DrillReport> {
-    const startedMs = this.#parts.ledger.nowMs()
+    const startedMs = this.#deps.ledger.nowMs()
     const legs = await Promise.all(
-      channels.map((channel) => this.#parts.canaries.leg(channel, this.#buildMessage('drill'))),
+      channels.map((channel) => this.#deps.testMessageSender.leg(channel, this.#buildMessage('drill'))),
     )
     return { startedMs, ok: legs.length > 0 && legs.every(({ ok }) => ok), legs }
   }
 
   #buildMessage(kind: 'drill' | 'test') {
-    const nowMs = this.#parts.ledger.nowMs()
+    const nowMs = this.#deps.ledger.nowMs()
     this.#messageCounter += 1
-    const chance = Math.floor(this.#parts.random() * 0xffff_ffff).toString(36)
+    const randomSuffix = Math.floor(this.#deps.random() * 0xffff_ffff).toString(36)
     return composeTestMessage(
       kind,
-      `${Math.round(nowMs).toString(36)}-${this.#messageCounter}-${chance}`,
-      this.#parts.setup().speaker,
+      `${Math.round(nowMs).toString(36)}-${this.#messageCounter}-${randomSuffix}`,
+      this.#deps.setup().senderInfo,
       nowMs,
     )
   }
 
   #channels(channel: string | undefined): readonly string[] {
     if (channel !== undefined) return [channel]
-    const { policy, isThere } = this.#parts.setup()
-    return policy.channels.map(({ name }) => name).filter(isThere)
+    const { policy, isPresent } = this.#deps.setup()
+    return policy.channels.map(({ name }) => name).filter(isPresent)
   }
 
   /**
    * Stores the drill state. If the write fails, the state stays in memory, and a separate alert reports the storage
    * failure.
    */
-  #saveState(kept: StoredDrillState): void {
-    this.#storedState = kept
-    this.#parts.ledger.run((work) => work.rows.keep('drill', STORE_KEY, kept))
+  #saveState(state: StoredDrillState): void {
+    this.#storedState = state
+    this.#deps.ledger.run((tx) => tx.rows.keep('drill', STORE_KEY, state))
   }
 }
 
-function failureOf({ legs }: DrillReport): string {
+function describeFailure({ legs }: DrillReport): string {
   const failed = legs.filter(({ ok }) => !ok)
   if (failed.length === 0) return 'The drill failed because no channel is configured.'
   return `The drill failed: ${failed.map(({ channel, sentence }) => `${channel}: ${sentence}`).join(' ')}`
 }
 
 function describeSuccess({ legs }: DrillReport): string {
-  return `The drill passed on ${list(legs.map(({ channel }) => channel))}.`
+  return `The drill passed on ${formatList(legs.map(({ channel }) => channel))}.`
 }
 
 function parseDrillState(value: unknown): StoredDrillState {
@@ -210,30 +210,30 @@ function parseDrillState(value: unknown): StoredDrillState {
   }
 }
 
-export type TestMessageSenderParts = {
+export type TestMessageSenderDeps = {
   readonly clock: Clock
   readonly random: () => number
   /** Queues a job for a channel. Returns false if its queue is full, and undefined if there is no such channel. */
-  readonly give: (channel: string, job: DirectJob) => boolean | undefined
-  readonly loops: (channel: string) => boolean
-  readonly closing: AbortSignal
+  readonly queueJob: (channel: string, job: DirectJob) => boolean | undefined
+  readonly loopsBack: (channel: string) => boolean
+  readonly closeSignal: AbortSignal
 }
 
 /** A drill alert that was sent to Alertmanager must come back within this time. */
 const ROUND_TRIP_TIMEOUT_MS = 120_000
-const MAX_TRIES = 3
-const MAX_WAIT_MS = 60_000
+const MAX_ATTEMPTS = 3
+const MAX_RETRY_DELAY_MS = 60_000
 
 type TestMessageAttempt = { readonly outcome: SendOutcome; readonly found: ReadBackResult | undefined }
 
 /** Sends drill and test messages through channels, and reports each result and how it was verified. */
 export class TestMessageSender {
-  readonly #parts: TestMessageSenderParts
+  readonly #deps: TestMessageSenderDeps
   /** The callbacks for drill alerts that are expected back through the webhook, keyed by message key. */
   readonly #pendingRoundTrips = new Map<string, () => void>()
 
-  constructor(parts: TestMessageSenderParts) {
-    this.#parts = parts
+  constructor(deps: TestMessageSenderDeps) {
+    this.#deps = deps
   }
 
   /** Handles a drill alert that came back through the webhook. */
@@ -241,87 +241,88 @@ export class TestMessageSender {
     this.#pendingRoundTrips.get(labels.drill_id ?? '')?.()
   }
 
-  /** Sends a message through one channel, with up to `tries` attempts if the failure is temporary. Never rejects. */
-  async leg(channel: string, message: Message, tries = MAX_TRIES): Promise<ChannelTestResult> {
-    const { clock, loops } = this.#parts
-    const begunMs = clock.now().monoMs
-    const returned = loops(channel) && message.kind === 'drill' ? this.#waitForRoundTrip(message.key) : undefined
+  /** Sends a message through one channel, with up to `maxAttempts` attempts if the failure is temporary. Never rejects. */
+  async leg(channel: string, message: Message, maxAttempts = MAX_ATTEMPTS): Promise<ChannelTestResult> {
+    const { clock, loopsBack } = this.#deps
+    const startedMs = clock.now().monoMs
+    const roundTrip = loopsBack(channel) && message.kind === 'drill' ? this.#waitForRoundTrip(message.key) : undefined
     try {
-      const sent = await this.#send(channel, message, tries)
-      if (typeof sent === 'string') return { channel, ok: false, sentence: sent }
-      if (!sent.outcome.ok) return { channel, ok: false, sentence: sent.outcome.sentence }
-      const accepted = this.#elapsedSinceMs(begunMs)
-      const { note } = sent.outcome
-      if (returned === undefined) return withPartialDeliveryNote(acceptedResult(channel, sent.found, accepted), note)
-      if (await returned.promise)
-        return withPartialDeliveryNote(roundTripResult(channel, this.#elapsedSinceMs(begunMs)), note)
-      const sentence = `The test alert was accepted but did not come back through the webhook within ${durationText(ROUND_TRIP_TIMEOUT_MS)}.`
+      const attempt = await this.#send(channel, message, maxAttempts)
+      if (typeof attempt === 'string') return { channel, ok: false, sentence: attempt }
+      if (!attempt.outcome.ok) return { channel, ok: false, sentence: attempt.outcome.sentence }
+      const acceptLatencyMs = this.#elapsedSinceMs(startedMs)
+      const { note } = attempt.outcome
+      if (roundTrip === undefined)
+        return withPartialDeliveryNote(acceptedResult(channel, attempt.found, acceptLatencyMs), note)
+      if (await roundTrip.promise)
+        return withPartialDeliveryNote(roundTripResult(channel, this.#elapsedSinceMs(startedMs)), note)
+      const sentence = `The test alert was accepted but did not come back through the webhook within ${formatDurationText(ROUND_TRIP_TIMEOUT_MS)}.`
       return { channel, ok: false, sentence }
     } finally {
-      returned?.forget()
+      roundTrip?.forget()
     }
   }
 
   /** Waits for a drill alert to come back. The promise resolves to false on timeout. */
   #waitForRoundTrip(key: string): { readonly promise: Promise<boolean>; readonly forget: () => void } {
-    const ended = new AbortController()
+    const cleanup = new AbortController()
     const promise = new Promise<boolean>((resolve) => {
       this.#pendingRoundTrips.set(key, () => resolve(true))
-      void this.#parts.clock
-        .sleep(ROUND_TRIP_TIMEOUT_MS, AbortSignal.any([ended.signal, this.#parts.closing]))
+      void this.#deps.clock
+        .sleep(ROUND_TRIP_TIMEOUT_MS, AbortSignal.any([cleanup.signal, this.#deps.closeSignal]))
         .then(() => resolve(false))
     })
     const forget = () => {
       this.#pendingRoundTrips.delete(key)
-      ended.abort()
+      cleanup.abort()
     }
     return { promise, forget }
   }
 
-  async #send(channel: string, message: Message, tries: number): Promise<TestMessageAttempt | string> {
+  async #send(channel: string, message: Message, maxAttempts: number): Promise<TestMessageAttempt | string> {
     let last: TestMessageAttempt | string = 'The message was not sent.'
-    let inMs = 0
-    for (let attempt = 1; attempt <= tries; attempt += 1) {
-      last = await this.#sendOnce(channel, message, inMs)
-      if (typeof last === 'string' || last.outcome.ok || last.outcome.advice !== 'later') return last
-      inMs = Math.min(MAX_WAIT_MS, retryBackoffMs(attempt, this.#parts.random(), last.outcome.retryAfterMs))
+    let delayMs = 0
+    for (let attempt = 1; attempt <= maxAttempts; attempt += 1) {
+      last = await this.#sendOnce(channel, message, delayMs)
+      if (typeof last === 'string' || last.outcome.ok || last.outcome.retryAdvice !== 'later') return last
+      delayMs = Math.min(MAX_RETRY_DELAY_MS, retryBackoffMs(attempt, this.#deps.random(), last.outcome.retryAfterMs))
     }
     return last
   }
 
-  #sendOnce(channel: string, message: Message, inMs: number): Promise<TestMessageAttempt | string> {
+  #sendOnce(channel: string, message: Message, delayMs: number): Promise<TestMessageAttempt | string> {
     return new Promise((resolve) => {
-      const given = this.#parts.give(channel, {
-        notBeforeMs: this.#parts.clock.now().monoMs + inMs,
-        run: async (line) => resolve(await sendAndReadBack(message, line)),
+      const isQueued = this.#deps.queueJob(channel, {
+        notBeforeMs: this.#deps.clock.now().monoMs + delayMs,
+        run: async (sender) => resolve(await sendAndReadBack(message, sender)),
         cancel: () =>
           resolve(
             'Sending was cancelled: the watchdog is stopping, or the channel was removed from the configuration.',
           ),
       })
-      if (given === undefined) resolve(`There is no channel named ${channel}.`)
-      else if (!given) resolve(`Too many messages are already waiting for ${channel}.`)
+      if (isQueued === undefined) resolve(`There is no channel named ${channel}.`)
+      else if (!isQueued) resolve(`Too many messages are already waiting for ${channel}.`)
     })
   }
 
-  #elapsedSinceMs(begunMs: number): number {
-    return Math.round(this.#parts.clock.now().monoMs - begunMs)
+  #elapsedSinceMs(startedMs: number): number {
+    return Math.round(this.#deps.clock.now().monoMs - startedMs)
   }
 }
 
-async function sendAndReadBack(message: Message, line: DirectSender): Promise<TestMessageAttempt> {
-  const outcome = await line.send({ message, plain: false })
+async function sendAndReadBack(message: Message, sender: DirectSender): Promise<TestMessageAttempt> {
+  const outcome = await sender.send({ message, plain: false })
   const ref = outcome.ok ? outcome.ref : undefined
-  return { outcome, found: ref === undefined ? undefined : await line.readBack?.(ref) }
+  return { outcome, found: ref === undefined ? undefined : await sender.readBack?.(ref) }
 }
 
 /** Appends the note about a partial delivery to a successful result. */
-function withPartialDeliveryNote(leg: ChannelTestResult, note: string | undefined): ChannelTestResult {
-  return note === undefined ? leg : { ...leg, sentence: `${leg.sentence} However, ${note}.` }
+function withPartialDeliveryNote(result: ChannelTestResult, note: string | undefined): ChannelTestResult {
+  return note === undefined ? result : { ...result, sentence: `${result.sentence} However, ${note}.` }
 }
 
-function acceptedResult(channel: string, found: ReadBackResult | undefined, latencyMs: number): ChannelTestResult {
-  if (found?.ok === true && !found.found) {
+function acceptedResult(channel: string, readBack: ReadBackResult | undefined, latencyMs: number): ChannelTestResult {
+  if (readBack?.ok === true && !readBack.found) {
     return {
       channel,
       ok: false,
@@ -329,7 +330,7 @@ function acceptedResult(channel: string, found: ReadBackResult | undefined, late
       sentence: 'The test message was accepted but could not be found in the channel.',
     }
   }
-  if (found?.ok === true) {
+  if (readBack?.ok === true) {
     return {
       channel,
       ok: true,
@@ -338,13 +339,13 @@ function acceptedResult(channel: string, found: ReadBackResult | undefined, late
       sentence: `The test message appeared in the channel after ${latencyMs} ms.`,
     }
   }
-  const unseen = found === undefined ? '' : ` ${found.sentence}`
+  const readBackError = readBack === undefined ? '' : ` ${readBack.sentence}`
   return {
     channel,
     ok: true,
     proof: 'accepted',
     latencyMs,
-    sentence: `The test message was accepted after ${latencyMs} ms.${unseen}`,
+    sentence: `The test message was accepted after ${latencyMs} ms.${readBackError}`,
   }
 }
 

@@ -3,7 +3,7 @@ import type { ClusterViews, Section } from '../../../core/cluster/types.ts'
 import type { ClusterAction } from '../../../core/state/features/cluster-actions.ts'
 import type { ApiOutcome, ClusterWatch, TaskOutcome } from '../../../ports/cluster.ts'
 
-const REFUSED = { ok: false, code: 'not-supported', sentence: 'The fake does not do that.' } as const
+const NOT_SUPPORTED = { ok: false, code: 'not-supported', sentence: 'The fake does not do that.' } as const
 
 /** A fake cluster client that returns the node data which a test has set. */
 export class ScriptedWatch implements ClusterWatch {
@@ -50,35 +50,35 @@ export class ScriptedWatch implements ClusterWatch {
   }
 
   async journal() {
-    return REFUSED
+    return NOT_SUPPORTED
   }
 
   async history() {
-    return REFUSED
+    return NOT_SUPPORTED
   }
 
   async permissions() {
-    return REFUSED
+    return NOT_SUPPORTED
   }
 
   async wakeAddress() {
-    return REFUSED
+    return NOT_SUPPORTED
   }
 
-  async mobility() {
-    return REFUSED
+  async migrationConstraints() {
+    return NOT_SUPPORTED
   }
 
   /** Returns the state of a guest according to the node data that the test has set. */
-  async lookAtGuest(guest: string, node: string): Promise<ApiOutcome<PreStartReading>> {
+  async inspectGuest(guest: string, node: string): Promise<ApiOutcome<PreStartReading>> {
     const view = this.#views.views[node]
     const config = view?.guests?.value[guest]
-    if (config === undefined) return REFUSED
+    if (config === undefined) return NOT_SUPPORTED
     return { ok: true, value: { config, tasks: (view?.tasks?.value ?? []).filter((task) => task.node === node) } }
   }
 
   act(action: ClusterAction, signal?: AbortSignal): Promise<ApiOutcome<TaskOutcome>> {
-    if (action.do !== 'start-guest') return Promise.resolve(REFUSED)
+    if (action.do !== 'start-guest') return Promise.resolve(NOT_SUPPORTED)
     this.started.push(action.guest)
     return this.onStart(action.guest, signal)
   }

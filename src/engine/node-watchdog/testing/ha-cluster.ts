@@ -11,7 +11,7 @@ const NOT_SUPPORTED = { ok: false, code: 'not-supported', sentence: 'This test a
  * A fake three-node cluster whose HA can be disarmed. On each refresh, one node's local resource manager releases its
  * watchdog.
  */
-export class HaCluster implements WritableCluster {
+export class FakeHaCluster implements WritableCluster {
   readonly cluster = 'home'
   armed: 'armed' | 'standby' | 'disarming' | 'disarmed' | 'unknown' = 'armed'
   services: readonly string[] = ['vm:100']
@@ -24,7 +24,7 @@ export class HaCluster implements WritableCluster {
   readonly asked: string[] = []
   /** The failures to return for the next requests, instead of applying them. */
   queuedFailures: ApiOutcome<undefined>[] = []
-  onRequest: (what: string) => void = () => {}
+  onRequest: (request: string) => void = () => {}
   readonly #clock: Clock
 
   constructor(clock: Clock) {
@@ -75,13 +75,13 @@ export class HaCluster implements WritableCluster {
    * Returns a cluster client for a simulated process. Once that process has been killed, its requests no longer reach
    * the cluster.
    */
-  clientForProcess(alive: () => boolean): WritableCluster {
+  clientForProcess(isAlive: () => boolean): WritableCluster {
     const never = new Promise<never>(() => {})
     return {
       cluster: this.cluster,
       views: () => this.views(),
       refresh: () => this.refresh(),
-      act: (action) => (alive() ? this.act(action) : never),
+      act: (action) => (isAlive() ? this.act(action) : never),
       journal: () => this.journal(),
       endpoints: this.endpoints,
       stats: this.stats,
@@ -89,18 +89,18 @@ export class HaCluster implements WritableCluster {
       history: this.history,
       permissions: this.permissions,
       wakeAddress: this.wakeAddress,
-      mobility: this.mobility,
-      lookAtGuest: this.lookAtGuest,
+      migrationConstraints: this.migrationConstraints,
+      inspectGuest: this.inspectGuest,
       close: this.close,
     }
   }
 
-  #handleRequest(what: string, does: () => void): ApiOutcome<undefined> {
-    this.onRequest(what)
-    this.asked.push(what)
+  #handleRequest(request: string, apply: () => void): ApiOutcome<undefined> {
+    this.onRequest(request)
+    this.asked.push(request)
     const failure = this.queuedFailures.shift()
     if (failure !== undefined && !failure.ok) return failure
-    does()
+    apply()
     return { ok: true, value: undefined }
   }
 
@@ -113,7 +113,7 @@ export class HaCluster implements WritableCluster {
   history = async () => NOT_SUPPORTED
   permissions = async () => NOT_SUPPORTED
   wakeAddress = async () => NOT_SUPPORTED
-  mobility = async () => NOT_SUPPORTED
-  lookAtGuest = async () => NOT_SUPPORTED
+  migrationConstraints = async () => NOT_SUPPORTED
+  inspectGuest = async () => NOT_SUPPORTED
   close = async () => {}
 }

@@ -16,7 +16,7 @@ export class FakeWatchdogMuxShell implements NodeShell {
     return node === 'pve1'
   }
 
-  async look() {
+  async inspect() {
     const closed = { holders: [], devices: this.module ? [{ name: 'watchdog0', state: 'inactive' }] : [] }
     const unit = {
       enabled: this.masked ? 'masked' : 'enabled',
@@ -36,7 +36,7 @@ export class FakeWatchdogMuxShell implements NodeShell {
   async act(_node: string, act: NodeCommand) {
     this.commandsRun.push(act)
     if (this.refuses === act) {
-      return { ok: false, code: 'refused', sentence: 'pve1 refused.', mayHaveHappened: false } as const
+      return { ok: false, code: 'refused', sentence: 'pve1 refused.', mayHaveRun: false } as const
     }
     if (act === 'mask-mux') this.masked = true
     if (act === 'unmask-mux') this.masked = false

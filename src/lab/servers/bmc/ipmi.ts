@@ -26,7 +26,7 @@ const INVALID_COMMAND = 0xc1
  */
 export class IpmiServer extends SwitchServer implements Bmc {
   cipher: Bmc['cipher'] = 3
-  otherSuite: Bmc['otherSuite'] = 'unknown'
+  cipherMismatchBehavior: Bmc['cipherMismatchBehavior'] = 'unknown'
   privilege = 3
   /** The completion code of Get System GUID. */
   guidStatus = COMPLETION_OK
@@ -50,8 +50,8 @@ export class IpmiServer extends SwitchServer implements Bmc {
     await once(this.#udp.bind(port, address), 'listening')
     await super.listen(address, 0)
     this.#udp.on('message', (datagram, from) => {
-      const answer = this.exchange(() => this.#handleDatagram(datagram))
-      if (answer !== undefined) this.#udp.send([RMCP_IPMI_HEADER, answer], from.port, from.address, () => {})
+      const response = this.exchange(() => this.#handleDatagram(datagram))
+      if (response !== undefined) this.#udp.send([RMCP_IPMI_HEADER, response], from.port, from.address, () => {})
     })
     return this
   }
@@ -75,7 +75,7 @@ export class IpmiServer extends SwitchServer implements Bmc {
     try {
       if (packet[0] !== FORMAT_RMCP_PLUS) return respondWithoutSession(packet.subarray(10))
       return this.#sessions.answer(packet, (message) =>
-        buildResponse(message, this.#execute(commandOf(message), message.readUInt8(6))),
+        buildResponse(message, this.#execute(parseCommand(message), message.readUInt8(6))),
       )
     } catch {
       // A real BMC drops packets that it cannot parse.
@@ -106,14 +106,14 @@ export class IpmiServer extends SwitchServer implements Bmc {
   }
 }
 
-const commandOf = (message: Buffer): number => ((message.readUInt8(1) >> 2) << 8) | message.readUInt8(5)
+const parseCommand = (message: Buffer): number => ((message.readUInt8(1) >> 2) << 8) | message.readUInt8(5)
 
 /**
  * Handles requests outside a session. Only the capabilities query is supported; it reports that channel 1 accepts named
  * users over IPMI 2.0.
  */
 function respondWithoutSession(message: Buffer): Buffer | undefined {
-  if (commandOf(message) !== COMMAND.capabilities) return undefined
+  if (parseCommand(message) !== COMMAND.capabilities) return undefined
   const response = buildResponse(message, [COMPLETION_OK, 1, 0x80, 0x04, 0x02, 0, 0, 0, 0])
   return Buffer.concat([Buffer.alloc(9), Buffer.of(response.length), response])
 }
@@ -124,6 +124,9 @@ function respondWithoutSession(message: Buffer): Buffer | undefined {
  */
 function buildResponse(request: Buffer, data: readonly number[]): Buffer {
   const [responder = 0, netFn = 0, , requester = 0, sequence = 0, command = 0] = request
-  const summed = (bytes: number[]) => [...bytes, -bytes.reduce((sum, byte) => sum + byte) & 0xff]
-  return Buffer.from([...summed([requester, netFn + 4]), ...summed([responder, sequence, command, ...data])])
+  const withChecksum = (bytes: number[]) => [...bytes, -bytes.reduce((sum, byte) => sum + byte) & 0xff]
+  return Buffer.from([
+    ...withChecksum([requester, netFn + 4]),
+    ...withChecksum([responder, sequence, command, ...data]),
+  ])
 }

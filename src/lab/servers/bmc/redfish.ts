@@ -71,14 +71,16 @@ export class RedfishServer extends HttpSwitchServer {
       const members = systems.map((system) => ({ '@odata.id': systemPath(system) }))
       return { body: { '@odata.id': SYSTEMS_PATH, 'Members@odata.count': members.length, Members: members } }
     }
-    const system = systems.find((each) => [systemPath(each), systemPath(each) + RESET_ACTION_PATH].includes(path))
+    const system = systems.find((candidate) =>
+      [systemPath(candidate), systemPath(candidate) + RESET_ACTION_PATH].includes(path),
+    )
     if (system === undefined) return errorResponse(404, 'ResourceMissingAtURI')
     return method === 'GET' ? { body: this.#systemResource(system) } : this.#handleReset(system, request)
   }
 
   #isAuthorized(authorization = ''): boolean {
-    const given = Buffer.from(/^Basic (.+)$/.exec(authorization)?.[1] ?? '', 'base64').toString()
-    return this.login === undefined || given === `${this.login.username}:${this.login.password}`
+    const credentials = Buffer.from(/^Basic (.+)$/.exec(authorization)?.[1] ?? '', 'base64').toString()
+    return this.login === undefined || credentials === `${this.login.username}:${this.login.password}`
   }
 
   #serviceRoot(): object {

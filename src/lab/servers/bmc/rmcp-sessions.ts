@@ -28,7 +28,7 @@ export type Bmc = {
    * How the BMC rejects a cipher suite other than the configured one. Even an advertised suite can be rejected, if the
    * BMC's privilege table marks it as unused or limits its privilege level.
    */
-  readonly otherSuite: 'unknown' | 'unused' | 'limited' | 'ignored'
+  readonly cipherMismatchBehavior: 'unknown' | 'unused' | 'limited' | 'ignored'
   /** The user's highest privilege level: 2 is user, 3 is operator and 4 is administrator. */
   readonly privilege: number
   readonly guid: Buffer
@@ -37,7 +37,7 @@ export type Bmc = {
 type Session = {
   readonly consoleId: Buffer
   sequence: number
-  readonly isLimited: boolean
+  readonly isPrivilegeLimited: boolean
   challenge?: { proof: Buffer; key: Buffer; random: Buffer }
   key?: Buffer
 }
@@ -60,8 +60,8 @@ export class RmcpSessions {
     const type = packet.readUInt8(1)
     const payload = packet.subarray(HEADER_BYTES, HEADER_BYTES + packet.readUInt16LE(10))
     if (type === PAYLOAD_TYPE.openSession) {
-      const opened = this.#openSession(payload)
-      return opened && framePayload(type + 1, opened)
+      const response = this.#openSession(payload)
+      return response && framePayload(type + 1, response)
     }
     const session = this.#sessions.get(
       type === PAYLOAD_TYPE.sealedMessage ? packet.readUInt32LE(2) : payload.readUInt32LE(4),
@@ -86,11 +86,11 @@ export class RmcpSessions {
     const matches = CIPHER_SUITES[this.#bmc.cipher].algorithms.every(
       (algorithm, index) => request[12 + 8 * index] === algorithm,
     )
-    const session = { consoleId: request.subarray(4, 8), sequence: 0, isLimited: !matches }
-    const refusal = matches ? undefined : this.#bmc.otherSuite
-    if (refusal === 'ignored') return undefined
-    if (refusal === 'unknown') return handshakeReply(request, session, RAKP_STATUS.noMatchingSuite)
-    if (refusal === 'unused') return handshakeReply(request, session, RAKP_STATUS.invalidRole)
+    const session = { consoleId: request.subarray(4, 8), sequence: 0, isPrivilegeLimited: !matches }
+    const rejectionMode = matches ? undefined : this.#bmc.cipherMismatchBehavior
+    if (rejectionMode === 'ignored') return undefined
+    if (rejectionMode === 'unknown') return handshakeReply(request, session, RAKP_STATUS.noMatchingSuite)
+    if (rejectionMode === 'unused') return handshakeReply(request, session, RAKP_STATUS.invalidRole)
     this.#lastId += 1
     this.#sessions.set(this.#lastId, session).delete(this.#lastId - MAX_SESSIONS)
     const id = Buffer.alloc(4)
@@ -102,19 +102,23 @@ export class RmcpSessions {
     const { login, privilege, guid } = this.#bmc
     if (request.subarray(28).toString() !== login?.username)
       return handshakeReply(request, session, RAKP_STATUS.unauthorizedName)
-    if (session.isLimited || (request.readUInt8(24) & 0x0f) > privilege)
+    if (session.isPrivilegeLimited || (request.readUInt8(24) & 0x0f) > privilege)
       return handshakeReply(request, session, RAKP_STATUS.unauthorizedRole)
-    const [theirs, ours] = [request.subarray(8, 24), randomBytes(16)]
+    const [consoleNonce, bmcNonce] = [request.subarray(8, 24), randomBytes(16)]
     const roleAndName = Buffer.concat([request.subarray(24, 25), request.subarray(27)])
     const sign = (...parts: Buffer[]) => this.#hmac(login.password, ...parts, roleAndName)
-    session.challenge = { proof: sign(ours, session.consoleId), key: sign(theirs, ours), random: theirs }
+    session.challenge = {
+      proof: sign(bmcNonce, session.consoleId),
+      key: sign(consoleNonce, bmcNonce),
+      random: consoleNonce,
+    }
     return handshakeReply(
       request,
       session,
       RAKP_STATUS.ok,
-      ours,
+      bmcNonce,
       guid,
-      sign(session.consoleId, request.subarray(4, 8), theirs, ours, guid),
+      sign(session.consoleId, request.subarray(4, 8), consoleNonce, bmcNonce, guid),
     )
   }
 
@@ -137,15 +141,15 @@ export class RmcpSessions {
     serve: (message: Buffer) => Buffer,
   ): Buffer | undefined {
     if (session.key === undefined) return undefined
-    const signing = this.#hmac(session.key, Buffer.alloc(20, 1))
+    const integrityKey = this.#hmac(session.key, Buffer.alloc(20, 1))
     const key = this.#hmac(session.key, Buffer.alloc(20, 2)).subarray(0, 16)
     const end = -CIPHER_SUITES[this.#bmc.cipher].checkBytes
-    if (!this.#integrityCode(signing, packet.subarray(0, end)).equals(packet.subarray(end))) return undefined
+    if (!this.#integrityCode(integrityKey, packet.subarray(0, end)).equals(packet.subarray(end))) return undefined
     session.sequence += 1
     const framed = framePayload(PAYLOAD_TYPE.sealedMessage, encrypt(key, serve(decrypt(key, payload))), session)
     // The header and ciphertext are multiples of four bytes, so the trailer needs two bytes of padding.
     const signed = Buffer.concat([framed, Buffer.of(0xff, 0xff, 2, 7)])
-    return Buffer.concat([signed, this.#integrityCode(signing, signed)])
+    return Buffer.concat([signed, this.#integrityCode(integrityKey, signed)])
   }
 }
 

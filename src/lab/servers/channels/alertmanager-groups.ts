@@ -59,11 +59,11 @@ export class AlertmanagerGroups {
     this.advance(nowMs)
     const { groupBy, groupWaitMs } = this.#route
     const key = JSON.stringify(groupBy.map((name) => alert.labels[name] ?? ''))
-    const known = this.#groups.get(key)
+    const existingGroup = this.#groups.get(key)
     const group =
-      known === undefined || this.#isCleanedUp(known, nowMs)
+      existingGroup === undefined || this.#isCleanedUp(existingGroup, nowMs)
         ? { alerts: new Map(), nextMs: nowMs + groupWaitMs, hasFlushed: false }
-        : known
+        : existingGroup
     this.#groups.set(key, group)
     group.alerts.set(alert.fingerprint, alert)
     // An alert that started more than `group_wait` ago is flushed immediately.

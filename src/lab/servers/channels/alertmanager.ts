@@ -1,4 +1,4 @@
-import { fingerprintOf } from '../../../core/alerts/fingerprint.ts'
+import { computeFingerprint } from '../../../core/alerts/fingerprint.ts'
 import {
   AlertmanagerGroups,
   DEFAULT_ROUTE,
@@ -61,7 +61,7 @@ export class AlertmanagerEmulator implements ChannelEmulator {
     return jsonReply(405, { code: 405, message: `method ${method} is not allowed, but [GET,POST] are` })
   }
 
-  rateLimited(): ChannelReply {
+  rateLimitReply(): ChannelReply {
     // Alertmanager has no rate limit, so this imitates a reverse proxy in front of it.
     return { status: 429, headers: { 'retry-after': '1' }, body: 'Too Many Requests\n' }
   }
@@ -78,10 +78,11 @@ export class AlertmanagerEmulator implements ChannelEmulator {
       return jsonReply(400, { code: 400, message: 'parsing alerts body from "" failed, because invalid character' })
     }
     if (!Array.isArray(posted)) return jsonReply(400, { code: 400, message: 'parsing alerts body from "" failed' })
-    const [misfit] = posted.flatMap(schemaErrorsOf)
-    if (misfit !== undefined) return jsonReply(misfit.status, { code: misfit.status, message: misfit.message })
-    const wrong = (posted as readonly PostedAlert[]).flatMap((alert) => this.#storeAlert(alert))
-    return wrong.length === 0 ? { status: 200, body: '' } : jsonReply(400, wrong.join('; '))
+    const [schemaError] = posted.flatMap(findSchemaErrors)
+    if (schemaError !== undefined)
+      return jsonReply(schemaError.status, { code: schemaError.status, message: schemaError.message })
+    const errors = (posted as readonly PostedAlert[]).flatMap((alert) => this.#storeAlert(alert))
+    return errors.length === 0 ? { status: 200, body: '' } : jsonReply(400, errors.join('; '))
   }
 
   /** Stores an alert. Returns the validation errors if it is rejected. */
@@ -92,16 +93,18 @@ export class AlertmanagerEmulator implements ChannelEmulator {
     const startsMs = Date.parse(alert.startsAt ?? alert.endsAt ?? new Date(now).toISOString())
     const endsMs = alert.endsAt === undefined ? now + RESOLVE_TIMEOUT_MS : Date.parse(alert.endsAt)
     if (endsMs < startsMs) return ['start time must be before end time']
-    const bad = [...Object.keys(labels), ...Object.keys(annotations)].find((name) => !LABEL_NAME_PATTERN.test(name))
-    if (bad !== undefined) return [`invalid label set: invalid name "${bad}"`]
+    const invalidName = [...Object.keys(labels), ...Object.keys(annotations)].find(
+      (name) => !LABEL_NAME_PATTERN.test(name),
+    )
+    if (invalidName !== undefined) return [`invalid label set: invalid name "${invalidName}"`]
     if (Object.keys(labels).length === 0) return ['at least one label pair required']
-    const fingerprint = fingerprintOf(labels)
+    const fingerprint = computeFingerprint(labels)
     const generatorUrl = alert.generatorURL ?? ''
     const timeout = alert.endsAt === undefined
     const posted = { labels, annotations, fingerprint, startsMs, endsMs, timeout, updatedMs: now, generatorUrl }
-    const held = mergeAlert(this.alerts.get(fingerprint), posted)
-    this.alerts.set(fingerprint, held)
-    this.#groups.insert(held, now)
+    const mergedAlert = mergeAlert(this.alerts.get(fingerprint), posted)
+    this.alerts.set(fingerprint, mergedAlert)
+    this.#groups.insert(mergedAlert, now)
     return []
   }
 
@@ -142,12 +145,12 @@ function mergeAlert(old: StoredAlert | undefined, posted: StoredAlert): StoredAl
     (posted.startsMs > old.startsMs && posted.startsMs < old.endsMs)
   if (!overlaps) return posted
   const now = posted.updatedMs
-  const isOver = (alert: StoredAlert) => alert.endsMs <= now
-  const oldEndCounts = old.endsMs > posted.endsMs && (isOver(posted) ? isOver(old) : !old.timeout)
+  const hasEnded = (alert: StoredAlert) => alert.endsMs <= now
+  const keepOldEnd = old.endsMs > posted.endsMs && (hasEnded(posted) ? hasEnded(old) : !old.timeout)
   return {
     ...posted,
     startsMs: Math.min(old.startsMs, posted.startsMs),
-    endsMs: oldEndCounts ? old.endsMs : posted.endsMs,
+    endsMs: keepOldEnd ? old.endsMs : posted.endsMs,
   }
 }
 
@@ -160,17 +163,17 @@ type PostedAlert = {
 }
 
 /** Returns the schema violations of an alert, with status 400 if it cannot be decoded and 422 otherwise. */
-function schemaErrorsOf(alert: unknown): readonly { readonly status: 400 | 422; readonly message: string }[] {
-  const undecodable = (what: string) => [
-    { status: 400 as const, message: `parsing alerts body from "" failed: ${what}` },
+function findSchemaErrors(alert: unknown): readonly { readonly status: 400 | 422; readonly message: string }[] {
+  const decodeError = (reason: string) => [
+    { status: 400 as const, message: `parsing alerts body from "" failed: ${reason}` },
   ]
-  if (typeof alert !== 'object' || alert === null) return undecodable('no object')
+  if (typeof alert !== 'object' || alert === null) return decodeError('no object')
   const { labels, annotations, startsAt, endsAt, generatorURL } = alert as Record<string, unknown>
   for (const map of [labels, annotations])
-    if (map !== undefined && !isStringMap(map)) return undecodable('no map of strings')
+    if (map !== undefined && !isStringMap(map)) return decodeError('no map of strings')
   for (const time of [startsAt, endsAt]) {
     if (time !== undefined && !(typeof time === 'string' && RFC3339_PATTERN.test(time)))
-      return undecodable('no date-time')
+      return decodeError('no date-time')
   }
   if (labels === undefined) return [{ status: 422, message: 'labels in body is required' }]
   if (generatorURL !== undefined && !(typeof generatorURL === 'string' && URL.canParse(generatorURL))) {
@@ -184,7 +187,7 @@ function isStringMap(value: unknown): boolean {
     typeof value === 'object' &&
     value !== null &&
     !Array.isArray(value) &&
-    Object.values(value).every((one) => typeof one === 'string')
+    Object.values(value).every((entry) => typeof entry === 'string')
   )
 }
 

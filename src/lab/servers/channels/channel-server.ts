@@ -1,6 +1,6 @@
 import { createServer, type IncomingMessage, type Server, type ServerResponse } from 'node:http'
 import type { AddressInfo } from 'node:net'
-import { LabError } from '../lab-fault.ts'
+import { LabError } from '../lab-error.ts'
 
 /**
  * How the server treats the next requests.
@@ -10,7 +10,7 @@ import { LabError } from '../lab-fault.ts'
  * - `not-found`: it returns 404.
  * - `reset`: it reads the request and resets the connection.
  * - `hang`: it never responds.
- * - `slow`: it responds after `slowMs`.
+ * - `slow`: it responds after `responseDelayMs`.
  * - `garbage`: it returns 200 with a body that is not JSON.
  * - `lost`: it accepts the message and then resets the connection, so the client cannot know that it arrived.
  */
@@ -34,7 +34,7 @@ export type ChannelReply = {
 export interface ChannelEmulator {
   readonly name: string
   reply(request: ChannelRequest): ChannelReply
-  rateLimited(request: ChannelRequest): ChannelReply
+  rateLimitReply(request: ChannelRequest): ChannelReply
 }
 
 const MAX_BODY_BYTES = 4 * 1024 * 1024
@@ -42,7 +42,7 @@ const MAX_BODY_BYTES = 4 * 1024 * 1024
 /** Serves an emulated notification service on a loopback port, and can inject the failures of such services. */
 export class ChannelServer {
   mode: ChannelMode = 'up'
-  slowMs = 500
+  responseDelayMs = 500
   /** If set, `mode` applies to only this many requests, after which the server is `up` again. */
   requestsLeftInMode: number | undefined
   /** Every request that was received, regardless of the response. */
@@ -52,14 +52,14 @@ export class ChannelServer {
   readonly #watchers = new Set<() => void>()
   readonly #delayedResponseTimers = new Set<NodeJS.Timeout>()
 
-  private constructor(manners: ChannelEmulator) {
-    this.#emulator = manners
+  private constructor(emulator: ChannelEmulator) {
+    this.#emulator = emulator
     this.#server = createServer((incoming, outgoing) => void this.#handleRequest(incoming, outgoing))
   }
 
   /** Starts a server; port 0 picks a free port. Throws `LabError` if it cannot listen. */
-  static async open(manners: ChannelEmulator, address = '127.0.0.1', port = 0): Promise<ChannelServer> {
-    const server = new ChannelServer(manners)
+  static async open(emulator: ChannelEmulator, address = '127.0.0.1', port = 0): Promise<ChannelServer> {
+    const server = new ChannelServer(emulator)
     await new Promise<void>((resolve, reject) => {
       server.#server.once('error', (error: NodeJS.ErrnoException) => {
         const inUse = error.code === 'EADDRINUSE'
@@ -95,11 +95,11 @@ export class ChannelServer {
     const mode = this.#nextMode()
     if (mode === 'reset') incoming.socket.resetAndDestroy()
     else if (mode !== 'hang') {
-      const reply = this.#replyOf(request, mode)
-      const answer = () => outgoing.writeHead(reply.status, reply.headers).end(reply.body)
+      const reply = this.#buildReply(request, mode)
+      const respond = () => outgoing.writeHead(reply.status, reply.headers).end(reply.body)
       if (mode === 'lost') incoming.socket.resetAndDestroy()
-      else if (mode === 'slow') this.#respondSlowly(answer)
-      else answer()
+      else if (mode === 'slow') this.#respondSlowly(respond)
+      else respond()
     }
     for (const watcher of [...this.#watchers]) watcher()
   }
@@ -111,19 +111,19 @@ export class ChannelServer {
     return this.mode
   }
 
-  #replyOf(request: ChannelRequest, mode: ChannelMode): ChannelReply {
-    if (mode === 'ratelimit') return this.#emulator.rateLimited(request)
+  #buildReply(request: ChannelRequest, mode: ChannelMode): ChannelReply {
+    if (mode === 'ratelimit') return this.#emulator.rateLimitReply(request)
     if (mode === 'error') return { status: 500, body: 'Internal Server Error' }
     if (mode === 'not-found') return { status: 404, body: '{"message":"Not Found"}' }
     if (mode === 'garbage') return { status: 200, body: '<html>It works!</html>' }
     return this.#emulator.reply(request)
   }
 
-  #respondSlowly(answer: () => void): void {
+  #respondSlowly(respond: () => void): void {
     const timer = setTimeout(() => {
       this.#delayedResponseTimers.delete(timer)
-      answer()
-    }, this.slowMs)
+      respond()
+    }, this.responseDelayMs)
     this.#delayedResponseTimers.add(timer)
   }
 }

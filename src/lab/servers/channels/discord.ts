@@ -1,6 +1,6 @@
-import { type BucketOptions, type BucketState, RateLimitBucket } from './bucket.ts'
 import type { ChannelEmulator, ChannelReply, ChannelRequest } from './channel-server.ts'
-import { type AllowedMentions, type DiscordBody, type DiscordEmbed, formError } from './discord-form.ts'
+import { type AllowedMentions, type DiscordBody, type DiscordEmbed, formError } from './discord-validation.ts'
+import { type BucketOptions, type BucketState, RateLimitBucket } from './rate-limit-bucket.ts'
 
 /** A message in the channel, with all edits applied. */
 export type DiscordMessage = {
@@ -90,11 +90,11 @@ export class DiscordEmulator implements ChannelEmulator {
    * Makes edits of a message fail. The reason `foreign` simulates a message that another webhook posted, and `old`
    * simulates one that is more than an hour old and has been edited too often.
    */
-  blockEdits(id: string, why: EditRejectionReason): void {
-    this.#uneditableMessages.set(id, why)
+  blockEdits(id: string, reason: EditRejectionReason): void {
+    this.#uneditableMessages.set(id, reason)
   }
 
-  rateLimited(): ChannelReply {
+  rateLimitReply(): ChannelReply {
     const headers = { 'x-ratelimit-scope': 'user', 'retry-after': String(Math.ceil(this.#retryAfter)) }
     const body = { message: 'You are being rate limited.', retry_after: this.#retryAfter, global: false }
     return jsonReply(429, body, headers)
@@ -126,8 +126,8 @@ export class DiscordEmulator implements ChannelEmulator {
     if (found === undefined || found.thread !== thread) return errorReply(404, 'Unknown Message', 10_008)
     if (request.method === 'GET') return jsonReply(200, found)
     if (thread !== undefined && this.#archivedThreads.has(thread)) return errorReply(400, 'Thread is archived', 50_083)
-    const fixed = this.#uneditableMessages.get(message)
-    if (fixed !== undefined) return EDIT_REJECTION_REPLIES[fixed]()
+    const rejectionReason = this.#uneditableMessages.get(message)
+    if (rejectionReason !== undefined) return EDIT_REJECTION_REPLIES[rejectionReason]()
     if (request.method === 'PATCH') return this.#editMessage(request, found)
     if (request.method !== 'DELETE') return errorReply(405, '405: Method Not Allowed', 0)
     this.#messages.delete(message)

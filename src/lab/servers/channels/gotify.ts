@@ -37,7 +37,7 @@ export class GotifyEmulator implements ChannelEmulator {
   reply(request: ChannelRequest): ChannelReply {
     const { clientToken, path = '' } = this.#options
     if (request.path !== `${path}/message`) return errorReply(404, 'Not Found', 'page not found')
-    const token = tokenOf(request)
+    const token = extractToken(request)
     if (token === undefined || (token !== this.appToken && token !== clientToken)) {
       return errorReply(
         401,
@@ -45,14 +45,14 @@ export class GotifyEmulator implements ChannelEmulator {
         'you need to provide a valid access token or user credentials to access this api',
       )
     }
-    const mayDo = request.method === 'POST' ? token === this.appToken : token === clientToken
-    if (!mayDo) return errorReply(403, 'Forbidden', 'you are not allowed to access this api')
+    const isAllowed = request.method === 'POST' ? token === this.appToken : token === clientToken
+    if (!isAllowed) return errorReply(403, 'Forbidden', 'you are not allowed to access this api')
     if (request.method === 'POST') return this.#createMessage(request)
     return request.method === 'GET' ? this.#listMessages(request) : errorReply(404, 'Not Found', 'page not found')
   }
 
   /** Gotify has no rate limit, so this imitates a reverse proxy in front of it. */
-  rateLimited(): ChannelReply {
+  rateLimitReply(): ChannelReply {
     return { status: 429, headers: { 'retry-after': '2' }, body: 'Too Many Requests' }
   }
 
@@ -60,9 +60,9 @@ export class GotifyEmulator implements ChannelEmulator {
     if (!/^application\/json\b/.test(headers['content-type'] ?? '')) {
       return errorReply(400, 'Bad Request', "Field 'message' is required")
     }
-    const given = parseObject(text)
-    if (given === undefined) return errorReply(400, 'Bad Request', 'invalid character in JSON')
-    const { title = '', message = '', priority = 0, extras } = given
+    const body = parseObject(text)
+    if (body === undefined) return errorReply(400, 'Bad Request', 'invalid character in JSON')
+    const { title = '', message = '', priority = 0, extras } = body
     if (typeof message !== 'string' || typeof title !== 'string')
       return errorReply(400, 'Bad Request', 'cannot unmarshal')
     if (!Number.isSafeInteger(priority)) return errorReply(400, 'Bad Request', 'cannot unmarshal number into priority')
@@ -71,15 +71,15 @@ export class GotifyEmulator implements ChannelEmulator {
     if (Buffer.byteLength(message) > MAX_TEXT_BYTES || Buffer.byteLength(title) > MAX_TEXT_BYTES) {
       return errorReply(500, 'Internal Server Error', "Error 1406: Data too long for column 'message'")
     }
-    const taken = {
+    const storedMessage = {
       id: this.messages.length + 1,
       title: title.trim() === '' ? APPLICATION_NAME : title,
       message,
       priority: priority as number,
       ...(extras === undefined ? {} : { extras }),
     }
-    this.messages.push(taken)
-    return jsonReply(200, { appid: 1, date: '2026-03-01T02:10:00Z', ...taken })
+    this.messages.push(storedMessage)
+    return jsonReply(200, { appid: 1, date: '2026-03-01T02:10:00Z', ...storedMessage })
   }
 
   /** Lists the messages with an ID below `since`, newest first. */
@@ -95,7 +95,7 @@ export class GotifyEmulator implements ChannelEmulator {
   }
 }
 
-function tokenOf({ headers, query }: ChannelRequest): string | undefined {
+function extractToken({ headers, query }: ChannelRequest): string | undefined {
   const bearer = /^Bearer (.+)$/.exec(headers.authorization ?? '')?.[1]
   return query.get('token') ?? headers['x-gotify-key'] ?? bearer
 }

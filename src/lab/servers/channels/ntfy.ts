@@ -1,5 +1,5 @@
 import type { ChannelEmulator, ChannelReply, ChannelRequest } from './channel-server.ts'
-import { type NtfyMessage, parsePublishRequest } from './ntfy-publication.ts'
+import { type NtfyMessage, parsePublishRequest } from './ntfy-publish-request.ts'
 
 export type NtfyOptions = {
   /** The required `Authorization` header, `Bearer TOKEN` or `Basic ...`. If it is unset, any client may publish. */
@@ -50,7 +50,7 @@ export class NtfyEmulator implements ChannelEmulator {
   }
 
   reply(request: ChannelRequest): ChannelReply {
-    if (!this.#takeRateToken()) return this.rateLimited()
+    if (!this.#takeRateToken()) return this.rateLimitReply()
     if (request.method === 'POST' && request.path === '/') return this.#publish(request)
     const [, , sequence] = CLEAR_PATH_PATTERN.exec(request.path) ?? []
     if (request.method === 'PUT' && sequence !== undefined) return this.#clearNotification(request, sequence)
@@ -60,7 +60,7 @@ export class NtfyEmulator implements ChannelEmulator {
   }
 
   /** Like the real server, this sends no `Retry-After` header. */
-  rateLimited(): ChannelReply {
+  rateLimitReply(): ChannelReply {
     return errorReply(429, 42_901, 'limit reached: too many requests, please be nice')
   }
 
@@ -90,25 +90,25 @@ export class NtfyEmulator implements ChannelEmulator {
     if (Buffer.byteLength(request.text) > 2 * messageLimit) return errorReply(413, 41_303, 'JSON body too large')
     const found = parsePublishRequest(request.text, { messageLimit, titleLimit })
     if ('error' in found) return errorReply(400, found.code, found.error)
-    const denied = this.#authorizationError(request)
-    if (denied !== undefined) return denied
+    const authError = this.#authorizationError(request)
+    if (authError !== undefined) return authError
     const id = `m${this.messages.length.toString(36).padStart(11, '0')}`
-    const message = { id, time: Math.floor(now() / 1000), event: 'message', ...found.publication } as const
+    const message = { id, time: Math.floor(now() / 1000), event: 'message', ...found.publishRequest } as const
     this.messages.push(message)
     return { status: 200, headers: { 'content-type': 'application/json' }, body: `${JSON.stringify(message)}\n` }
   }
 
   #clearNotification(request: ChannelRequest, sequence: string): ChannelReply {
-    const denied = this.#authorizationError(request)
-    if (denied !== undefined) return denied
+    const authError = this.#authorizationError(request)
+    if (authError !== undefined) return authError
     this.#clearedSequenceIds.add(sequence)
     const body = `${JSON.stringify({ event: 'message_clear', sequence_id: sequence })}\n`
     return { status: 200, headers: { 'content-type': 'application/json' }, body }
   }
 
   #poll(request: ChannelRequest, topic: string): ChannelReply {
-    const denied = this.#authorizationError(request)
-    if (denied !== undefined) return denied
+    const authError = this.#authorizationError(request)
+    if (authError !== undefined) return authError
     if (!this.#options.readable) return errorReply(403, 40_301, 'forbidden')
     if (request.query.get('poll') !== '1') return errorReply(400, 40_000, 'this server only answers polls')
     const since = this.#messagesSince(request.query.get('since') ?? 'all')

@@ -57,13 +57,13 @@ export class PushoverEmulator implements ChannelEmulator {
         'user identifier is not a valid user, group, or subscribed user key',
       ])
     }
-    const [field, ...errors] = [...validationErrorsOf(form)]
+    const [field, ...errors] = [...validateForm(form)]
     if (field !== undefined)
       return this.#badRequestReply(
         { [field.name]: 'invalid' },
-        [field, ...errors].map((one) => one.says),
+        [field, ...errors].map((error) => error.says),
       )
-    if (this.messages.length >= this.#monthlyLimit) return this.rateLimited()
+    if (this.messages.length >= this.#monthlyLimit) return this.rateLimitReply()
     this.messages.push(form)
     if (form.priority !== '2') return this.#jsonReply(200, { status: 1 })
     const id = `r${this.#requestCount}`.padEnd(30, '0')
@@ -86,7 +86,7 @@ export class PushoverEmulator implements ChannelEmulator {
     return this.#jsonReply(200, { status: 1, canceled: tagged.length })
   }
 
-  rateLimited(): ChannelReply {
+  rateLimitReply(): ChannelReply {
     return this.#jsonReply(429, {
       status: 0,
       errors: [`application has exceeded its limit of ${this.#monthlyLimit} messages`],
@@ -116,11 +116,11 @@ export class PushoverEmulator implements ChannelEmulator {
 }
 
 function parseForm({ headers, text }: ChannelRequest): PushoverMessage {
-  const form = /^application\/x-www-form-urlencoded\b/.test(headers['content-type'] ?? '')
-  return form ? Object.fromEntries(new URLSearchParams(text)) : {}
+  const isForm = /^application\/x-www-form-urlencoded\b/.test(headers['content-type'] ?? '')
+  return isForm ? Object.fromEntries(new URLSearchParams(text)) : {}
 }
 
-function* validationErrorsOf(form: PushoverMessage): Generator<{ readonly name: string; readonly says: string }> {
+function* validateForm(form: PushoverMessage): Generator<{ readonly name: string; readonly says: string }> {
   if ((form.message ?? '').trim() === '') yield { name: 'message', says: 'message cannot be blank' }
   for (const [name, max] of Object.entries(MAX_CHARACTERS)) {
     if ([...(form[name] ?? '')].length > max) yield { name, says: `${name} is longer than ${max} characters` }

@@ -1,6 +1,6 @@
-import { type BucketOptions, RateLimitBucket } from './bucket.ts'
 import type { ChannelEmulator, ChannelReply, ChannelRequest } from './channel-server.ts'
-import { blockTexts, slackErrorOf } from './slack-form.ts'
+import { type BucketOptions, RateLimitBucket } from './rate-limit-bucket.ts'
+import { blockTexts, findSlackError } from './slack-validation.ts'
 
 /** A message as it appears to a Slack user. */
 export type SlackMessage = {
@@ -59,7 +59,7 @@ export class SlackEmulator implements ChannelEmulator {
     return `/services/${this.#servicePath}`
   }
 
-  rateLimited(): ChannelReply {
+  rateLimitReply(): ChannelReply {
     return rateLimitReply(this.#retryAfter)
   }
 
@@ -71,8 +71,8 @@ export class SlackEmulator implements ChannelEmulator {
       return textReply(STATUS_BY_CHANNEL_ERROR[this.#channelError], this.#channelError)
     const message = parseMessage(request)
     if (message === undefined) return textReply(400, 'invalid_payload')
-    const refusal = slackErrorOf(message)
-    if (refusal !== undefined) return textReply(400, refusal)
+    const errorCode = findSlackError(message)
+    if (errorCode !== undefined) return textReply(400, errorCode)
     this.messages.push(renderMessage(message))
     return textReply(200, 'ok')
   }
@@ -95,13 +95,13 @@ function parseMessage({ method, headers, text }: ChannelRequest): Record<string,
 /** Renders a message. Text between `<` and `>` is treated as a link or a mention, even if there is no other markup. */
 function renderMessage({ text = '', blocks, thread_ts: thread }: Message): SlackMessage {
   const texts = blocks === undefined ? [text.slice(0, MAX_TEXT_LENGTH)] : blockTexts(blocks)
-  const sequences = [text, ...texts].flatMap((written) =>
-    [...written.matchAll(/<([^<>]+)>/g)].map(([, inner]) => inner ?? ''),
+  const sequences = [text, ...texts].flatMap((markup) =>
+    [...markup.matchAll(/<([^<>]+)>/g)].map(([, inner]) => inner ?? ''),
   )
   const pinged = sequences.filter((inner) => /^[!@]/.test(inner)).map((inner) => inner.replace(/^!|\|.*$/g, ''))
   return {
-    shown: texts.map((written) =>
-      unescapeEntities(written.replace(/<[^<>]+>/g, (inner) => (/\|/.test(inner) ? '' : inner))),
+    shown: texts.map((markup) =>
+      unescapeEntities(markup.replace(/<[^<>]+>/g, (inner) => (/\|/.test(inner) ? '' : inner))),
     ),
     notification: unescapeEntities(text),
     links: [...new Set(sequences.filter((inner) => !/^[!@#]/.test(inner)).map(unescapeEntities))],

@@ -13,29 +13,29 @@ type OpenTag = { readonly tag: string; readonly from: number; readonly href?: st
 
 /** Parses text with `parse_mode` HTML, as described at https://core.telegram.org/bots/api#html-style. */
 export function parseHtml(source: string): ParsedMarkup {
-  const open: OpenTag[] = []
+  const openTags: OpenTag[] = []
   const links: string[] = []
   const bold: string[] = []
   let text = ''
-  let at = 0
-  while (at < source.length) {
-    const character = source[at] as string
+  let position = 0
+  while (position < source.length) {
+    const character = source[position] as string
     if (character === '&') {
-      const [whole, decoded] = entityAt(source, at)
+      const [match, decoded] = decodeEntity(source, position)
       text += decoded
-      at += whole.length
+      position += match.length
     } else if (character !== '<') {
       text += character
-      at += 1
+      position += 1
     } else {
-      TAG_PATTERN.lastIndex = at
-      const [whole, slash, name = '', attributes = ''] = TAG_PATTERN.exec(source) ?? []
-      const offset = Buffer.byteLength(source.slice(0, at))
-      if (whole === undefined)
-        return parseError(`Unsupported start tag "${tagNameAt(source, at)}" at byte offset ${offset}`)
+      TAG_PATTERN.lastIndex = position
+      const [match, slash, name = '', attributes = ''] = TAG_PATTERN.exec(source) ?? []
+      const offset = Buffer.byteLength(source.slice(0, position))
+      if (match === undefined)
+        return parseError(`Unsupported start tag "${tagNameAt(source, position)}" at byte offset ${offset}`)
       const tag = name.toLowerCase()
       if (slash === '/') {
-        const last = open.pop()
+        const last = openTags.pop()
         if (last === undefined) return parseError(`Unexpected end tag at byte offset ${offset}`)
         if (tag !== '' && tag !== last.tag) {
           return parseError(`Unmatched end tag at byte offset ${offset}, expected "</${last.tag}>", found "</${tag}>"`)
@@ -44,24 +44,24 @@ export function parseHtml(source: string): ParsedMarkup {
         if (last.tag === 'b') bold.push(text.slice(last.from))
       } else {
         if (!SUPPORTED_TAGS.has(tag)) return parseError(`Unsupported start tag "${tag}" at byte offset ${offset}`)
-        open.push({ tag, from: text.length, href: tag === 'a' ? parseHref(attributes) : undefined })
+        openTags.push({ tag, from: text.length, href: tag === 'a' ? parseHref(attributes) : undefined })
       }
-      at += whole.length
+      position += match.length
     }
   }
-  const left = open.at(-1)
-  if (left !== undefined) return parseError(`Can't find end tag corresponding to start tag "${left.tag}"`)
+  const unclosedTag = openTags.at(-1)
+  if (unclosedTag !== undefined) return parseError(`Can't find end tag corresponding to start tag "${unclosedTag.tag}"`)
   return { ok: true, text: text.trim(), links, bold }
 }
 
 /** Decodes the HTML entity at a position. Telegram knows only four named entities and leaves the others unchanged. */
-function entityAt(source: string, at: number): [string, string] {
-  const [whole, decimal, hexadecimal, name = ''] =
-    /^&(?:#(\d{1,7})|#x([0-9a-fA-F]{1,6})|([a-z]+));?/.exec(source.slice(at, at + 12)) ?? []
+function decodeEntity(source: string, position: number): [string, string] {
+  const [match, decimal, hexadecimal, name = ''] =
+    /^&(?:#(\d{1,7})|#x([0-9a-fA-F]{1,6})|([a-z]+));?/.exec(source.slice(position, position + 12)) ?? []
   const code = decimal === undefined ? Number.parseInt(hexadecimal ?? '', 16) : Number(decimal)
-  if (whole !== undefined && code > 0 && code < 0x11_00_00) return [whole, String.fromCodePoint(code)]
-  const known = NAMED_ENTITIES[name]
-  return whole === undefined || known === undefined ? ['&', '&'] : [whole, known]
+  if (match !== undefined && code > 0 && code < 0x11_00_00) return [match, String.fromCodePoint(code)]
+  const character = NAMED_ENTITIES[name]
+  return match === undefined || character === undefined ? ['&', '&'] : [match, character]
 }
 
 function parseHref(attributes: string): string | undefined {
@@ -72,10 +72,10 @@ function parseHref(attributes: string): string | undefined {
     : href.replace(/&(lt|gt|amp|quot);/g, (_, name: string) => NAMED_ENTITIES[name] ?? '')
 }
 
-function tagNameAt(source: string, at: number): string {
-  return /^<\/?([^\s>]*)/.exec(source.slice(at, at + 50))?.[1] ?? ''
+function tagNameAt(source: string, position: number): string {
+  return /^<\/?([^\s>]*)/.exec(source.slice(position, position + 50))?.[1] ?? ''
 }
 
-function parseError(words: string): ParsedMarkup {
-  return { ok: false, description: `Bad Request: can't parse entities: ${words}` }
+function parseError(reason: string): ParsedMarkup {
+  return { ok: false, description: `Bad Request: can't parse entities: ${reason}` }
 }

@@ -1,5 +1,5 @@
-import { type BucketOptions, RateLimitBucket } from './bucket.ts'
 import type { ChannelEmulator, ChannelReply, ChannelRequest } from './channel-server.ts'
+import { type BucketOptions, RateLimitBucket } from './rate-limit-bucket.ts'
 import { type ParsedMarkup, parseHtml } from './telegram-html.ts'
 
 /** A message in a chat, with all edits applied. */
@@ -75,7 +75,7 @@ export class TelegramEmulator implements ChannelEmulator {
     this.#uneditableMessages.set(id, description)
   }
 
-  rateLimited(): ChannelReply {
+  rateLimitReply(): ChannelReply {
     return rateLimitReply(this.#retryAfter)
   }
 
@@ -83,7 +83,7 @@ export class TelegramEmulator implements ChannelEmulator {
     const [, token, method] = /^\/bot(\d+:[\w-]+)\/(\w+)$/.exec(request.path) ?? []
     if (token === undefined) return errorReply(404, 'Not Found')
     if (token !== this.token) return errorReply(401, 'Unauthorized')
-    const parameters = parametersOf(request)
+    const parameters = parseParameters(request)
     if (parameters === undefined) return errorReply(400, 'Bad Request: strings must be encoded in UTF-8')
     switch (method?.toLowerCase()) {
       case 'getme':
@@ -99,7 +99,7 @@ export class TelegramEmulator implements ChannelEmulator {
     }
   }
 
-  #withValidChat({ chat_id: id }: RequestParameters, act: (chat: string) => ChannelReply): ChannelReply {
+  #withValidChat({ chat_id: id }: RequestParameters, handler: (chat: string) => ChannelReply): ChannelReply {
     if (id === undefined || id === '') return errorReply(400, 'Bad Request: chat_id is empty')
     const name = String(id)
     const chat = Object.hasOwn(this.#chats, name) ? this.#chats[name] : undefined
@@ -112,7 +112,7 @@ export class TelegramEmulator implements ChannelEmulator {
     const bucket = this.#buckets.get(name) ?? new RateLimitBucket(this.#bucketOptions)
     this.#buckets.set(name, bucket)
     const { taken, resetAfterMs } = bucket.take()
-    return taken ? act(name) : rateLimitReply(Math.ceil(resetAfterMs / 1000))
+    return taken ? handler(name) : rateLimitReply(Math.ceil(resetAfterMs / 1000))
   }
 
   #sendMessage(chat: string, parameters: RequestParameters): ChannelReply {
@@ -140,15 +140,15 @@ export class TelegramEmulator implements ChannelEmulator {
     if (!Number.isInteger(id) || id <= 0) return errorReply(400, 'Bad Request: message identifier is not specified')
     const found = this.#messages.get(id)
     if (found === undefined || found.chat !== chat) return errorReply(400, 'Bad Request: message to edit not found')
-    const fixed = this.#uneditableMessages.get(id)
-    if (fixed !== undefined) return errorReply(400, `Bad Request: ${fixed}`)
+    const editError = this.#uneditableMessages.get(id)
+    if (editError !== undefined) return errorReply(400, `Bad Request: ${editError}`)
     const parsed = parseMessageText(parameters)
     if (!parsed.ok) return errorReply(400, parsed.description)
     const edited = { ...found, ...renderedFields(parsed), edits: found.edits + 1 }
     if (JSON.stringify({ ...edited, edits: 0 }) === JSON.stringify({ ...found, edits: 0 })) {
-      const same =
+      const detail =
         'specified new message content and reply markup are exactly the same as a current content and reply markup of the message'
-      return errorReply(400, `Bad Request: message is not modified: ${same}`)
+      return errorReply(400, `Bad Request: message is not modified: ${detail}`)
     }
     this.#messages.set(id, edited)
     return successReply({ message_id: id, chat: { id: Number(chat) || chat }, date: 0, text: edited.text })
@@ -163,7 +163,7 @@ export class TelegramEmulator implements ChannelEmulator {
 }
 
 /** Parses the request parameters. Like Telegram, it ignores a body with an unknown content type. */
-function parametersOf({ headers, query, text }: ChannelRequest): RequestParameters | undefined {
+function parseParameters({ headers, query, text }: ChannelRequest): RequestParameters | undefined {
   const type = headers['content-type'] ?? ''
   if (/^application\/x-www-form-urlencoded\b/.test(type)) return Object.fromEntries(new URLSearchParams(text))
   if (!/^application\/json\b/.test(type)) return Object.fromEntries(query)
@@ -177,18 +177,18 @@ function parametersOf({ headers, query, text }: ChannelRequest): RequestParamete
 
 function parseMessageText({ text = '', parse_mode: mode }: RequestParameters): ParsedMarkup {
   const modes = [undefined, '', 'html']
-  const wanted = typeof mode === 'string' ? mode.toLowerCase() : mode
-  if (!modes.includes(wanted as string | undefined)) return badRequest('unsupported parse_mode')
+  const parseMode = typeof mode === 'string' ? mode.toLowerCase() : mode
+  if (!modes.includes(parseMode as string | undefined)) return badRequest('unsupported parse_mode')
   if (typeof text !== 'string') return badRequest('message text must be a string')
   const parsed: ParsedMarkup =
-    wanted === 'html' ? parseHtml(text) : { ok: true, text: text.trim(), links: [], bold: [] }
+    parseMode === 'html' ? parseHtml(text) : { ok: true, text: text.trim(), links: [], bold: [] }
   if (!parsed.ok) return parsed
   if (parsed.text === '') return badRequest('message text is empty')
   return parsed.text.length > MAX_TEXT_LENGTH ? badRequest('message is too long') : parsed
 }
 
-function badRequest(words: string): ParsedMarkup {
-  return { ok: false, description: `Bad Request: ${words}` }
+function badRequest(reason: string): ParsedMarkup {
+  return { ok: false, description: `Bad Request: ${reason}` }
 }
 
 function renderedFields({ text, bold, links }: Extract<ParsedMarkup, { ok: true }>) {

@@ -45,20 +45,20 @@ export class WebhookEmulator implements ChannelEmulator {
       return textReply(401, `wrong token: ${headers.authorization}`)
     }
     if (Buffer.byteLength(text) > maxBodyBytes) return textReply(413, 'too large')
-    const unsigned = this.#signatureError(headers['x-watchdog-signature'], text)
-    if (unsigned !== undefined) return textReply(401, unsigned)
+    const signatureError = this.#signatureError(headers['x-watchdog-signature'], text)
+    if (signatureError !== undefined) return textReply(401, signatureError)
     const payload = parsePayload(text)
     if (payload === undefined) return textReply(400, 'not the form of version 1')
     const { key } = payload
     if (typeof key !== 'string' || key !== headers['x-watchdog-delivery'])
       return textReply(400, 'the delivery is not its key')
-    const known = this.deliveries.get(key)
-    if (known === undefined) this.deliveries.set(key, { key, payload, headers, times: 1 })
-    else known.times += 1
+    const existingDelivery = this.deliveries.get(key)
+    if (existingDelivery === undefined) this.deliveries.set(key, { key, payload, headers, times: 1 })
+    else existingDelivery.times += 1
     return textReply(202, 'taken')
   }
 
-  rateLimited(): ChannelReply {
+  rateLimitReply(): ChannelReply {
     return { status: 429, headers: { 'retry-after': '3' }, body: 'slow down' }
   }
 

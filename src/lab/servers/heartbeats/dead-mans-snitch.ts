@@ -20,7 +20,7 @@ export class DeadMansSnitchEmulator implements ChannelEmulator {
     return textReply(202, 'Got it, thanks!')
   }
 
-  rateLimited(): ChannelReply {
+  rateLimitReply(): ChannelReply {
     return { ...textReply(429, 'Too Many Requests'), headers: { 'content-type': 'text/plain', 'retry-after': '30' } }
   }
 }

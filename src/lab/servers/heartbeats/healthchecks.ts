@@ -7,7 +7,7 @@ export type LabCheck = {
   /** The status is `new` until the first success or failure ping. */
   status: 'new' | 'up' | 'down'
   /** The run ID (`rid`) of the job run in progress, or an empty string if that run has no ID. */
-  startedRun: string | undefined
+  activeRunId: string | undefined
   readonly pings: LabPing[]
 }
 
@@ -25,7 +25,7 @@ export type HealthchecksOptions = {
   /**
    * Whether errors return 200 with `OK (not found)` or `OK (rate limited)`, as the hosted service and older servers do.
    */
-  readonly saysOkAnyway: boolean
+  readonly returnsOkOnError: boolean
   readonly nowMs: () => number
 }
 
@@ -48,37 +48,37 @@ export class HealthchecksEmulator implements ChannelEmulator {
   }
 
   addCheck(uuid: string, slug: string): LabCheck {
-    const check: LabCheck = { uuid, slug, status: 'new', startedRun: undefined, pings: [] }
+    const check: LabCheck = { uuid, slug, status: 'new', activeRunId: undefined, pings: [] }
     this.checks.push(check)
     return check
   }
 
   reply(request: ChannelRequest): ChannelReply {
-    const place = parsePingPath(request.path)
+    const target = parsePingPath(request.path)
     const rid = request.query.get('rid') ?? undefined
-    if (place === undefined) return textReply(400, 'invalid url format')
+    if (target === undefined) return textReply(400, 'invalid url format')
     if (rid !== undefined && !UUID_PATTERN.test(rid)) return textReply(400, 'invalid uuid format')
-    const found = this.#findChecks(place)
+    const found = this.#findChecks(target)
     if (found.length > 1) return textReply(409, 'ambiguous slug')
     let [check] = found
-    const made = check === undefined && this.#canCreateCheck(place, request)
-    if (made) check = this.addCheck(randomUUID(), place.slug ?? '')
+    const created = check === undefined && this.#canCreateCheck(target, request)
+    if (created) check = this.addCheck(randomUUID(), target.slug ?? '')
     if (check === undefined) return this.#errorReply(404, 'not found')
     const atMs = this.#options.nowMs()
     if (check.pings.filter((ping) => ping.atMs > atMs - MINUTE_MS).length >= MAX_PINGS_PER_MINUTE) {
-      return this.rateLimited()
+      return this.rateLimitReply()
     }
     const body = Buffer.from(request.text).subarray(0, this.#options.bodyLimit).toString('utf8')
-    this.#recordPing(check, { action: place.action, body: request.method === 'POST' ? body : '', rid, atMs })
-    return { ...textReply(made ? 201 : 200, made ? 'Created' : 'OK'), headers: this.#responseHeaders() }
+    this.#recordPing(check, { action: target.action, body: request.method === 'POST' ? body : '', rid, atMs })
+    return { ...textReply(created ? 201 : 200, created ? 'Created' : 'OK'), headers: this.#responseHeaders() }
   }
 
-  rateLimited(): ChannelReply {
+  rateLimitReply(): ChannelReply {
     return this.#errorReply(429, 'rate limited')
   }
 
-  #errorReply(status: number, word: string): ChannelReply {
-    return this.#options.saysOkAnyway ? textReply(200, `OK (${word})`) : textReply(status, word)
+  #errorReply(status: number, message: string): ChannelReply {
+    return this.#options.returnsOkOnError ? textReply(200, `OK (${message})`) : textReply(status, message)
   }
 
   #responseHeaders(): Record<string, string> {
@@ -103,10 +103,10 @@ export class HealthchecksEmulator implements ChannelEmulator {
   #recordPing(check: LabCheck, ping: LabPing): void {
     check.pings.push(ping)
     const { action, rid } = ping
-    if (action === 'start') check.startedRun = rid ?? ''
+    if (action === 'start') check.activeRunId = rid ?? ''
     else if (action !== 'log') {
       check.status = action === 'fail' ? 'down' : 'up'
-      if (rid === undefined || action === 'fail' || check.startedRun === rid) check.startedRun = undefined
+      if (rid === undefined || action === 'fail' || check.activeRunId === rid) check.activeRunId = undefined
     }
   }
 }
@@ -137,12 +137,12 @@ function parsePingPath(path: string): PingTarget | undefined {
 }
 
 function parsePingAction(rest: readonly string[]): LabPing['action'] | undefined {
-  const [word, ...more] = rest
-  if (more.length > 0) return undefined
-  if (word === undefined) return 'success'
-  if (word === 'start' || word === 'fail' || word === 'log') return word
-  if (!/^\d{1,3}$/.test(word) || Number(word) > 255) return undefined
-  return Number(word) === 0 ? 'success' : 'fail'
+  const [segment, ...extraSegments] = rest
+  if (extraSegments.length > 0) return undefined
+  if (segment === undefined) return 'success'
+  if (segment === 'start' || segment === 'fail' || segment === 'log') return segment
+  if (!/^\d{1,3}$/.test(segment) || Number(segment) > 255) return undefined
+  return Number(segment) === 0 ? 'success' : 'fail'
 }
 
 function textReply(status: number, body: string): ChannelReply {

@@ -38,7 +38,7 @@ export class UptimeKumaEmulator implements ChannelEmulator {
     return jsonReply(200, { ok: true })
   }
 
-  rateLimited(): ChannelReply {
+  rateLimitReply(): ChannelReply {
     return jsonReply(429, { ok: false, msg: 'Too many requests, try again later.' })
   }
 }

@@ -43,7 +43,7 @@ export class Device {
   readonly requestStartTimes = new BoundedLog<number>(MAX_LOG_ENTRIES)
   /** The number of delayed commands that never arrived because the client had reset its connection. */
   cancelledCommandCount = 0
-  #scheduledFaults: { left: number; readonly mishap: RequestFault }[] = []
+  #scheduledFaults: { left: number; readonly fault: RequestFault }[] = []
   #busy = false
 
   constructor(strip: Strip, site: DeviceEnvironment, model: Model) {
@@ -52,9 +52,9 @@ export class Device {
     this.site = site
   }
 
-  plan(mishap: RequestFault): void {
+  plan(fault: RequestFault): void {
     if (this.#scheduledFaults.length >= MAX_SCHEDULED_FAULTS) throw new RangeError('too many faults are scheduled')
-    this.#scheduledFaults.push({ left: mishap.count, mishap })
+    this.#scheduledFaults.push({ left: fault.count, fault })
   }
 
   clearScheduledFaults(): void {
@@ -95,51 +95,51 @@ export class Device {
     }
     const { dialect } = this.model
     const { kind, ...summary } = dialect.summarize(this.strip, request)
-    const mishap = this.#nextFault(kind)
-    if (mishap?.kind === 'held-command' && (await isCancelledByReset(client, mishap.delayMs))) {
+    const fault = this.#nextFault(kind)
+    if (fault?.kind === 'held-command' && (await isCancelledByReset(client, fault.delayMs))) {
       this.cancelledCommandCount += 1
       return { how: 'silence' }
     }
-    if (this.faults.slowMs > 0) await setTimeout(this.faults.slowMs)
+    if (this.faults.responseDelayMs > 0) await setTimeout(this.faults.responseDelayMs)
     this.site.catchUp()
     this.queries.add({ atMs: this.site.world.nowMs, realMs: this.site.realMs(), transport, ...summary })
-    if (mishap?.kind === 'lose-command') return { how: mishap.how ?? 'cut' }
-    if (mishap?.kind === 'error-answer') return jsonResponse(dialect.error(request, mishap.errCode, mishap.errMsg))
-    const reply = JSON.stringify(dialect.answer(this.#requestContext(mishap), request))
+    if (fault?.kind === 'lose-command') return { how: fault.how ?? 'cut' }
+    if (fault?.kind === 'error-answer') return jsonResponse(dialect.error(request, fault.errCode, fault.errMsg))
+    const reply = JSON.stringify(dialect.answer(this.#requestContext(fault), request))
     this.site.changed()
-    switch (mishap?.kind) {
+    switch (fault?.kind) {
       case 'lose-answer':
-        return { how: mishap.how ?? 'cut' }
+        return { how: fault.how ?? 'cut' }
       case 'late-command':
         return { how: 'cut' }
       case 'garbage-answer':
-        return { how: 'garbage', garbage: mishap.garbage, text: reply }
+        return { how: 'garbage', garbage: fault.garbage, text: reply }
       default:
-        return { how: 'answer', text: reply, twice: mishap?.kind === 'double-answer' }
+        return { how: 'answer', text: reply, twice: fault?.kind === 'double-answer' }
     }
   }
 
-  #requestContext(mishap: RequestFault | undefined): RequestContext {
+  #requestContext(fault: RequestFault | undefined): RequestContext {
     const { world } = this.site
     const delivery =
-      mishap?.kind === 'late-command'
-        ? { landsAtMs: world.nowMs + mishap.delayMs }
-        : mishap?.kind === 'repeat-command'
-          ? { landsAgainAtMs: world.nowMs + mishap.delayMs }
-          : { applies: mishap?.kind !== 'ack-without-applying' }
-    const violate = (code: ViolationCode, detail: string) => this.recordViolation(code, detail)
-    return { world, strip: this.strip, faults: this.faults, delivery, violate }
+      fault?.kind === 'late-command'
+        ? { appliesAtMs: world.nowMs + fault.delayMs }
+        : fault?.kind === 'repeat-command'
+          ? { repeatsAtMs: world.nowMs + fault.delayMs }
+          : { applies: fault?.kind !== 'ack-without-applying' }
+    const reportViolation = (code: ViolationCode, detail: string) => this.recordViolation(code, detail)
+    return { world, strip: this.strip, faults: this.faults, delivery, reportViolation }
   }
 
   #nextFault(kind: RequestKind): RequestFault | undefined {
     const index = this.#scheduledFaults.findIndex(
-      ({ mishap }) => mishap.of === 'any' || (mishap.of ?? 'switching') === kind,
+      ({ fault }) => fault.of === 'any' || (fault.of ?? 'switching') === kind,
     )
     const found = this.#scheduledFaults[index]
     if (found === undefined) return undefined
     found.left -= 1
     if (found.left <= 0) this.#scheduledFaults.splice(index, 1)
-    return found.mishap
+    return found.fault
   }
 }
 

@@ -1,5 +1,5 @@
 import { createSocket, type Socket } from 'node:dgram'
-import { LabError } from '../lab-fault.ts'
+import { LabError } from '../lab-error.ts'
 import type { Device } from './device.ts'
 import { DEVICE_MAC_ADDRESS } from './reply.ts'
 import { xorDecrypt, xorEncrypt } from './transports/xor-cipher.ts'
@@ -18,9 +18,9 @@ export type DiscoveryContext = {
   readonly device: Device
   readonly address: string
   /** Returns the device's current encryption scheme and HTTP port, or undefined while it is unreachable. */
-  readonly speaks: () => { readonly encryption: string; readonly httpPort: number } | undefined
+  readonly getTransportInfo: () => { readonly encryption: string; readonly httpPort: number } | undefined
   /** Called when a request of the newer discovery protocol arrives. */
-  readonly discovered?: () => void
+  readonly onDiscoveryRequest?: () => void
 }
 
 export async function openDiscovery(
@@ -47,24 +47,24 @@ export async function openDiscovery(
   }
 }
 
-function handleLegacyDiscovery({ device, speaks }: DiscoveryContext, message: Buffer): Buffer | undefined {
-  if (speaks()?.encryption !== 'XOR') return undefined
+function handleLegacyDiscovery({ device, getTransportInfo }: DiscoveryContext, message: Buffer): Buffer | undefined {
+  if (getTransportInfo()?.encryption !== 'XOR') return undefined
   const text = xorDecrypt(message)
   if (!text.includes('get_sysinfo')) return undefined
   const { site, strip, faults } = device
   site.catchUp()
-  const bench = { world: site.world, strip, faults, delivery: { applies: false }, violate: () => {} }
-  return xorEncrypt(JSON.stringify(device.model.dialect.answer(bench, { system: { get_sysinfo: {} } })))
+  const requestContext = { world: site.world, strip, faults, delivery: { applies: false }, reportViolation: () => {} }
+  return xorEncrypt(JSON.stringify(device.model.dialect.answer(requestContext, { system: { get_sysinfo: {} } })))
 }
 
 function handleKlapDiscovery(
-  { device, address, speaks, discovered }: DiscoveryContext,
+  { device, address, getTransportInfo, onDiscoveryRequest }: DiscoveryContext,
   message: Buffer,
 ): Buffer | undefined {
-  const now = speaks()
-  const asks = message.length >= HEADER_BYTES && message.readUInt32BE() === 0x02000001
-  if (now === undefined || now.encryption === 'XOR' || !asks) return undefined
-  discovered?.()
+  const transport = getTransportInfo()
+  const isDiscoveryRequest = message.length >= HEADER_BYTES && message.readUInt32BE() === 0x02000001
+  if (transport === undefined || transport.encryption === 'XOR' || !isDiscoveryRequest) return undefined
+  onDiscoveryRequest?.()
   const isIot = device.model.type.startsWith('IOT.')
   const result = {
     device_id: device.strip.deviceId.slice(0, 32).toLowerCase(),
@@ -79,8 +79,8 @@ function handleKlapDiscovery(
     factory_default: false,
     mgt_encrypt_schm: {
       is_support_https: false,
-      encrypt_type: now.encryption,
-      http_port: now.httpPort,
+      encrypt_type: transport.encryption,
+      http_port: transport.httpPort,
       lv: 2,
       ...(isIot ? { new_klap: 1, ANS: false } : {}),
     },
@@ -92,7 +92,7 @@ function handleKlapDiscovery(
 function openUdpSocket(
   address: string,
   port: number,
-  answer: (message: Buffer) => Buffer | undefined,
+  handler: (message: Buffer) => Buffer | undefined,
 ): Promise<Socket> {
   const socket = createSocket('udp4')
   return new Promise((resolve, reject) => {
@@ -104,7 +104,7 @@ function openUdpSocket(
       socket.removeAllListeners('error')
       socket.on('error', () => {})
       socket.on('message', (message, from) => {
-        const reply = answer(message)
+        const reply = handler(message)
         if (reply !== undefined) socket.send(reply, from.port, from.address, () => {})
       })
       resolve(socket)

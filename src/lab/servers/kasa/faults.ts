@@ -1,23 +1,23 @@
 /** Persistent faults and firmware quirks, which apply until they are changed. */
 export type StripFaults = {
   /** The device discards the session after every request, as some firmware does. */
-  sessionDiesAfterOneRequest: boolean
+  dropsSessionAfterRequest: boolean
   /**
    * A handshake within this many milliseconds of the previous one fails as if the password were wrong. The interval is
    * measured in real time, and 0 disables this fault.
    */
-  throttledHandshakeMs: number
+  minHandshakeIntervalMs: number
   /** The time that the device takes to respond to a handshake, in milliseconds of real time. */
-  slowHandshakeMs: number
+  handshakeDelayMs: number
   /** The device lists `00` to `05` as child IDs, but commands still need the full 42 digits. */
   twoDigitChildIds: boolean
   /**
    * The delay before a request is executed, in milliseconds of real time. The request is executed even if the client
    * has timed out.
    */
-  slowMs: number
+  responseDelayMs: number
   /** The device sends its responses in small fragments. */
-  fragmentAnswers: boolean
+  fragmentsResponses: boolean
   /** The device closes the connection after each response. */
   closesConnections: boolean
   /** The device acknowledges every switching command but does not move the relay. */
@@ -31,7 +31,7 @@ export type StripFaults = {
   /** An OFF command cancels the outlet's countdown, as has been reported for the KP115. */
   offCancelsTimer: boolean
   /** After a power loss the HTTP port stays closed until a discovery datagram arrives, as on a P110 with firmware 1.4.6. */
-  deafUntilDiscovered: boolean
+  httpClosedUntilDiscovery: boolean
   /** Extra fields to include in the device information of a Tapo outlet. */
   tapoInfo: Readonly<Record<string, unknown>>
   /**
@@ -40,28 +40,28 @@ export type StripFaults = {
    */
   aesLoginVersion: 1 | 2
   /** The TPAP passcode consists of the username and password, rather than a hash of the password alone. */
-  tpapUsesName: boolean
+  tpapPasscodeIncludesUsername: boolean
   /** These fields override the defaults in the responses to a TPAP login. */
-  tpapAnswers: Readonly<Record<string, unknown>>
+  tpapResponseOverrides: Readonly<Record<string, unknown>>
 }
 
 export const NO_FAULTS: StripFaults = {
-  sessionDiesAfterOneRequest: false,
-  throttledHandshakeMs: 0,
-  slowHandshakeMs: 0,
+  dropsSessionAfterRequest: false,
+  minHandshakeIntervalMs: 0,
+  handshakeDelayMs: 0,
   twoDigitChildIds: false,
-  slowMs: 0,
-  fragmentAnswers: false,
+  responseDelayMs: 0,
+  fragmentsResponses: false,
   closesConnections: false,
   ackWithoutApplying: false,
   meter: 'milli',
   sessionTimeoutSeconds: 86_400,
   offCancelsTimer: false,
-  deafUntilDiscovered: false,
+  httpClosedUntilDiscovery: false,
   tapoInfo: {},
   aesLoginVersion: 2,
-  tpapUsesName: false,
-  tpapAnswers: {},
+  tpapPasscodeIncludesUsername: false,
+  tpapResponseOverrides: {},
 }
 
 export const MALFORMED_RESPONSE_KINDS = [

@@ -2,7 +2,8 @@ import { afterEach, describe, expect, test } from 'vitest'
 import type { MalformedResponseKind, RequestFault } from './faults.ts'
 import {
   cleanUp,
-  connectedClient,
+  connectTestKlapClient,
+  createTestXorClient,
   isOutletOn,
   RELAY_OK_REPLY,
   relayRequest,
@@ -10,8 +11,7 @@ import {
   SYSINFO_REQUEST,
   startTestLab,
   violationCodes,
-  xorClientOf,
-} from './test-bench.ts'
+} from './test-helpers.ts'
 
 afterEach(cleanUp)
 
@@ -28,11 +28,11 @@ describe('injected faults', () => {
   ])('a strip simulates this fault: %s', async (_name, mishap, outcome, on) => {
     const lab = await startTestLab()
     lab.strip('strip').plan(mishap)
-    const client = await connectedClient(lab)
+    const client = await connectTestKlapClient(lab)
     await client.query(SYSINFO_REQUEST)
     expect(await requestOutcome(client.send(relayRequest(0, 0), {}, timeoutFor(outcome)))).toBe(outcome)
     expect(isOutletOn(lab, 0)).toBe(on)
-    const again = await connectedClient(lab)
+    const again = await connectTestKlapClient(lab)
     expect(await again.query(relayRequest(1, 0))).toEqual(RELAY_OK_REPLY)
     expect(isOutletOn(lab, 1)).toBe(false)
   })
@@ -42,12 +42,12 @@ describe('injected faults', () => {
     const lab = await startTestLab({ realMs: () => nowMs })
     lab.strip('strip').plan({ kind: 'late-command', count: 1, delayMs: 300_000 })
     lab.strip('strip').plan({ kind: 'repeat-command', count: 1, delayMs: 300_000 })
-    const client = await connectedClient(lab)
+    const client = await connectTestKlapClient(lab)
     expect(await requestOutcome(client.send(relayRequest(0, 0)))).toBe('ECONNRESET')
     expect(isOutletOn(lab, 0)).toBe(true)
     nowMs += 300_000
     expect(lab.state().hosts[0]!.hasPower).toBe(false)
-    const again = await connectedClient(lab)
+    const again = await connectTestKlapClient(lab)
     await again.query(relayRequest(1, 0))
     await lab.act({ kind: 'person-switches', strip: 'strip', outlet: 1, on: true })
     expect(isOutletOn(lab, 1)).toBe(true)
@@ -68,7 +68,7 @@ describe('injected faults', () => {
   ])('a strip can send a malformed response: %s', async (garbage, outcome) => {
     const lab = await startTestLab()
     lab.strip('strip').plan({ kind: 'garbage-answer', count: 1, garbage })
-    const client = await connectedClient(lab)
+    const client = await connectTestKlapClient(lab)
     const sent = client.send(relayRequest(0, 0), {}, timeoutFor(outcome))
     const result = await requestOutcome(sent)
     if (garbage === 'not-http') expect(result).toMatch(/^HPE_/)
@@ -83,12 +83,12 @@ describe('injected faults', () => {
   test('a strip can send its response twice', async () => {
     const lab = await startTestLab({ transport: 'legacy-xor' })
     lab.strip('strip').plan({ kind: 'double-answer', count: 1, of: 'any' })
-    const client = xorClientOf(lab)
+    const client = createTestXorClient(lab)
     const first = await client.query(SYSINFO_REQUEST)
     expect(JSON.parse(await client.readFrame())).toEqual(first)
     await lab.strip('strip').setTransport('klap-v2')
     lab.strip('strip').plan({ kind: 'double-answer', count: 1, of: 'any' })
-    const klap = await connectedClient(lab)
+    const klap = await connectTestKlapClient(lab)
     expect((await klap.query(SYSINFO_REQUEST)).system.get_sysinfo.child_num).toBe(6)
     // The duplicate response is still buffered in the connection, where a client that reuses it would read it.
     await expect.poll(() => requestOutcome(klap.send(SYSINFO_REQUEST))).toMatch(/answered|HPE_|ECONNRESET|EPIPE/)
@@ -97,15 +97,15 @@ describe('injected faults', () => {
   test('fragmented, closing and slow responses are valid, and a slow command applies after the client gives up', async () => {
     const lab = await startTestLab()
     const strip = lab.strip('strip')
-    strip.set({ fragmentAnswers: true, closesConnections: true })
-    const client = await connectedClient(lab)
+    strip.set({ fragmentsResponses: true, closesConnections: true })
+    const client = await connectTestKlapClient(lab)
     expect((await client.query(SYSINFO_REQUEST)).system.get_sysinfo.child_num).toBe(6)
-    strip.set({ fragmentAnswers: false, closesConnections: false, slowMs: 250 })
+    strip.set({ fragmentsResponses: false, closesConnections: false, responseDelayMs: 250 })
     expect(await requestOutcome(client.send(relayRequest(0, 0), {}, 60))).toBe('TIMEOUT')
     expect(isOutletOn(lab, 0)).toBe(true)
     expect(await lab.until((state) => !state.hosts[0]!.hasPower, 3000)).toBe(true)
-    strip.set({ slowMs: 0, ackWithoutApplying: true })
-    const again = await connectedClient(lab)
+    strip.set({ responseDelayMs: 0, ackWithoutApplying: true })
+    const again = await connectTestKlapClient(lab)
     expect(await again.query(relayRequest(0, 1))).toEqual(RELAY_OK_REPLY)
     expect(isOutletOn(lab, 0)).toBe(false)
     expect(violationCodes(lab)).toEqual([])
@@ -113,9 +113,9 @@ describe('injected faults', () => {
 
   test('a strip resets a concurrent query and records a violation', async () => {
     const lab = await startTestLab()
-    const one = await connectedClient(lab)
-    const two = await connectedClient(lab)
-    lab.strip('strip').set({ slowMs: 200 })
+    const one = await connectTestKlapClient(lab)
+    const two = await connectTestKlapClient(lab)
+    lab.strip('strip').set({ responseDelayMs: 200 })
     const slow = one.query(SYSINFO_REQUEST)
     await expect.poll(() => requestOutcome(two.send(SYSINFO_REQUEST))).toBe('ECONNRESET')
     expect((await slow).system.get_sysinfo.child_num).toBe(6)

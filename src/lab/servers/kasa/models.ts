@@ -1,6 +1,6 @@
-import { iotDialect } from './iot/dialect.ts'
+import { iotProtocol } from './iot/protocol.ts'
 import type { DeviceProtocol } from './reply.ts'
-import { smartDialect } from './smart-dialect.ts'
+import { createSmartProtocol } from './smart-protocol.ts'
 
 export type Model = {
   /** The model name and device type, as they appear in discovery responses. */
@@ -14,21 +14,21 @@ export type Model = {
  * first.
  */
 export const MODELS = {
-  HS300: { label: 'HS300(US)', type: 'IOT.SMARTPLUGSWITCH', dialect: iotDialect },
+  HS300: { label: 'HS300(US)', type: 'IOT.SMARTPLUGSWITCH', dialect: iotProtocol },
   P316M: {
     label: 'P316M(US)',
     type: 'SMART.TAPOPLUG',
-    dialect: smartDialect({ model: 'P316M', isStrip: true, meter: 'get_emeter_data' }),
+    dialect: createSmartProtocol({ model: 'P316M', isStrip: true, meter: 'get_emeter_data' }),
   },
   P304M: {
     label: 'P304M(UK)',
     type: 'SMART.TAPOPLUG',
-    dialect: smartDialect({ model: 'P304M', isStrip: true, meter: 'get_current_power' }),
+    dialect: createSmartProtocol({ model: 'P304M', isStrip: true, meter: 'get_current_power' }),
   },
   P110: {
     label: 'P110(UK)',
     type: 'SMART.TAPOPLUG',
-    dialect: smartDialect({ model: 'P110', isStrip: false, meter: 'get_energy_usage' }),
+    dialect: createSmartProtocol({ model: 'P110', isStrip: false, meter: 'get_energy_usage' }),
   },
 } satisfies Record<string, Model>
 

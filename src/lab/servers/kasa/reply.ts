@@ -1,7 +1,7 @@
 import {
   clearTimers,
   type Outlet,
-  type RelayDelivery,
+  type RelayCommandOptions,
   type Strip,
   sendRelayCommand,
   type World,
@@ -14,8 +14,8 @@ export type RequestContext = {
   readonly world: World
   readonly strip: Strip
   readonly faults: StripFaults
-  readonly delivery: RelayDelivery
-  readonly violate: (code: ViolationCode, detail: string) => void
+  readonly delivery: RelayCommandOptions
+  readonly reportViolation: (code: ViolationCode, detail: string) => void
 }
 
 /**
@@ -29,8 +29,8 @@ export type RequestKind = 'switching' | 'timers' | 'other'
 
 /** The JSON protocol of one family of devices. */
 export type DeviceProtocol = {
-  answer(bench: RequestContext, request: Reply): Reply
-  error(request: Reply, code: number, words: string): Reply
+  answer(context: RequestContext, request: Reply): Reply
+  error(request: Reply, code: number, message: string): Reply
   summarize(
     strip: Strip,
     request: Reply,

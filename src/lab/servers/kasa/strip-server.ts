@@ -57,14 +57,14 @@ export class StripServer {
   #legacyListener!: Listener
   #discovery!: DiscoveryListeners
 
-  private constructor(strip: Strip, site: DeviceEnvironment, options: StripOptions) {
+  private constructor(strip: Strip, environment: DeviceEnvironment, options: StripOptions) {
     this.name = strip.name
     this.address = options.address
     this.#strip = strip
-    this.#device = new Device(strip, site, MODELS[options.model ?? 'HS300'])
+    this.#device = new Device(strip, environment, MODELS[options.model ?? 'HS300'])
     this.#aesServer = new AesServer(this.#device)
     this.#tpapServer = new TpapServer(this.#device)
-    this.#sessions = new KlapSessions(site.realMs, site.randomBytes)
+    this.#sessions = new KlapSessions(environment.realMs, environment.randomBytes)
     this.#transport = options.transport
     this.#defaultTransport = options.transport === 'legacy-xor' ? 'klap-v2' : options.transport
     this.#credentials = options.credentials
@@ -72,14 +72,20 @@ export class StripServer {
     this.#lastDeviceId = strip.deviceId
   }
 
-  static async open(strip: Strip, site: DeviceEnvironment, options: StripOptions, tries = 3): Promise<StripServer> {
-    const server = new StripServer(strip, site, options)
+  static async open(
+    strip: Strip,
+    environment: DeviceEnvironment,
+    options: StripOptions,
+    maxAttempts = 3,
+  ): Promise<StripServer> {
+    const server = new StripServer(strip, environment, options)
     try {
       await server.#listen(options.ports)
     } catch (error) {
       await server.stop()
       // The free TCP port that was picked may already be in use for UDP.
-      if (options.ports.legacy === 0 && tries > 1) return StripServer.open(strip, site, options, tries - 1)
+      if (options.ports.legacy === 0 && maxAttempts > 1)
+        return StripServer.open(strip, environment, options, maxAttempts - 1)
       throw error
     }
     return server
@@ -103,8 +109,8 @@ export class StripServer {
   }
 
   /** Schedules a fault for upcoming requests. Faults apply in the order in which they were scheduled. */
-  plan(mishap: RequestFault): void {
-    this.#device.plan(mishap)
+  plan(fault: RequestFault): void {
+    this.#device.plan(fault)
   }
 
   clearScheduledFaults(): void {
@@ -147,12 +153,12 @@ export class StripServer {
   }
 
   /** Returns the number of delayed commands that the client cancelled by resetting its connection. */
-  cancelledCommands(): number {
+  countCancelledCommands(): number {
     return this.#device.cancelledCommandCount
   }
 
   /** Returns the start times of the most recent requests, including handshakes, in milliseconds of real time. */
-  exchangeTimes(): readonly number[] {
+  getRequestStartTimes(): readonly number[] {
     return this.#device.requestStartTimes.all()
   }
 
@@ -161,7 +167,7 @@ export class StripServer {
     if (this.#strip.boots !== this.#lastBootCount) {
       // When the strip restarts, it closes the legacy protocol port that was enabled in the account settings.
       this.#lastBootCount = this.#strip.boots
-      this.#awaitsDiscovery = this.faults.deafUntilDiscovered
+      this.#awaitsDiscovery = this.faults.httpClosedUntilDiscovery
       if (this.#transport === 'legacy-xor') this.#transport = this.#defaultTransport
       this.expireSessions()
     }
@@ -195,9 +201,9 @@ export class StripServer {
         return this.#tpapServer.handle(request, credentials)
       case 'klap-v1':
       case 'klap-v2': {
-        const { sessionTimeoutSeconds: timeoutSeconds, throttledHandshakeMs: throttleMs } = this.faults
-        const rules = { version: this.#transport, credentials, timeoutSeconds, throttleMs }
-        return handleKlap(this.#device, this.#sessions, rules, request)
+        const { sessionTimeoutSeconds: timeoutSeconds, minHandshakeIntervalMs: throttleMs } = this.faults
+        const settings = { version: this.#transport, credentials, timeoutSeconds, throttleMs }
+        return handleKlap(this.#device, this.#sessions, settings, request)
       }
       default:
         return emptyResponse(403)
@@ -219,12 +225,12 @@ export class StripServer {
       {
         device: this.#device,
         address: this.address,
-        discovered: () => {
+        onDiscoveryRequest: () => {
           if (!this.#awaitsDiscovery) return
           this.#awaitsDiscovery = false
           this.follow().catch(() => {})
         },
-        speaks: () =>
+        getTransportInfo: () =>
           this.#isReachable()
             ? { encryption: ENCRYPTION_BY_TRANSPORT[this.#transport], httpPort: this.#httpListener.port }
             : undefined,

@@ -13,7 +13,7 @@ const digest = (name: string, ...parts: (string | Buffer)[]) =>
     .update(Buffer.concat(parts.map((part) => Buffer.from(part))))
     .digest()
 
-class RequestTimeout extends Error {
+class RequestTimeoutError extends Error {
   readonly code = 'TIMEOUT'
 }
 
@@ -27,14 +27,18 @@ export function post(
   timeoutMs = 60_000,
 ): Promise<HttpResponse> {
   return new Promise((resolve, reject) => {
-    const asked = request(url, { method: 'POST', agent, headers: { 'Content-Length': body.length, ...headers } })
+    const clientRequest = request(url, {
+      method: 'POST',
+      agent,
+      headers: { 'Content-Length': body.length, ...headers },
+    })
     // A separate timer is needed, because Node's request timeout starts only after the connection is established, which
     // never happens if the device is unresponsive.
-    const late = () => asked.destroy(new RequestTimeout())
-    const timer = setTimeout(late, timeoutMs)
-    asked.on('close', () => clearTimeout(timer))
-    asked.on('error', reject)
-    asked.on('response', (response) => {
+    const onTimeout = () => clientRequest.destroy(new RequestTimeoutError())
+    const timer = setTimeout(onTimeout, timeoutMs)
+    clientRequest.on('close', () => clearTimeout(timer))
+    clientRequest.on('error', reject)
+    clientRequest.on('response', (response) => {
       const parts: Buffer[] = []
       response.on('data', (part: Buffer) => parts.push(part))
       response.on('error', reject)
@@ -42,7 +46,7 @@ export function post(
         resolve({ status: response.statusCode ?? 0, headers: response.headers, body: Buffer.concat(parts) }),
       )
     })
-    asked.end(body)
+    clientRequest.end(body)
   })
 }
 
@@ -67,27 +71,28 @@ export class TestKlapClient {
   /**
    * Performs both handshakes and returns the last HTTP status, or `wrong-hash` if the device's proof does not match.
    */
-  async handshake(local = Buffer.from(Array.from({ length: 16 }, (_, i) => i))): Promise<number | 'wrong-hash'> {
+  async handshake(localSeed = Buffer.from(Array.from({ length: 16 }, (_, i) => i))): Promise<number | 'wrong-hash'> {
     const { version, username, password } = this.login
     const secret =
       version === 1
         ? digest('md5', digest('md5', username), digest('md5', password))
         : digest('sha256', digest('sha1', username), digest('sha1', password))
-    const first = await post(`${this.base}/app/handshake1`, local, {}, this.#agent)
-    if (first.status !== 200) return first.status
-    this.setCookieHeader = String(first.headers['set-cookie'])
+    const firstResponse = await post(`${this.base}/app/handshake1`, localSeed, {}, this.#agent)
+    if (firstResponse.status !== 200) return firstResponse.status
+    this.setCookieHeader = String(firstResponse.headers['set-cookie'])
     this.cookie = this.setCookieHeader.split(';')[0] ?? ''
-    const remote = first.body.subarray(0, 16)
-    const proof = version === 1 ? digest('sha256', local, secret) : digest('sha256', local, remote, secret)
-    if (!proof.equals(first.body.subarray(16))) return 'wrong-hash'
-    const mine = version === 1 ? digest('sha256', remote, secret) : digest('sha256', remote, local, secret)
-    const second = await post(`${this.base}/app/handshake2`, mine, { Cookie: this.cookie }, this.#agent)
-    const full = digest('sha256', 'iv', local, remote, secret)
-    this.#key = digest('sha256', 'lsk', local, remote, secret).subarray(0, 16)
-    this.#iv = full.subarray(0, 12)
-    this.sequence = full.readInt32BE(28)
-    this.#signingKey = digest('sha256', 'ldk', local, remote, secret).subarray(0, 28)
-    return second.status
+    const remoteSeed = firstResponse.body.subarray(0, 16)
+    const proof = version === 1 ? digest('sha256', localSeed, secret) : digest('sha256', localSeed, remoteSeed, secret)
+    if (!proof.equals(firstResponse.body.subarray(16))) return 'wrong-hash'
+    const clientProof =
+      version === 1 ? digest('sha256', remoteSeed, secret) : digest('sha256', remoteSeed, localSeed, secret)
+    const secondResponse = await post(`${this.base}/app/handshake2`, clientProof, { Cookie: this.cookie }, this.#agent)
+    const ivDigest = digest('sha256', 'iv', localSeed, remoteSeed, secret)
+    this.#key = digest('sha256', 'lsk', localSeed, remoteSeed, secret).subarray(0, 16)
+    this.#iv = ivDigest.subarray(0, 12)
+    this.sequence = ivDigest.readInt32BE(28)
+    this.#signingKey = digest('sha256', 'ldk', localSeed, remoteSeed, secret).subarray(0, 28)
+    return secondResponse.status
   }
 
   #sequenceBytes(): Buffer {
@@ -98,8 +103,8 @@ export class TestKlapClient {
 
   body(message: unknown): Buffer {
     const cipher = createCipheriv('aes-128-cbc', this.#key, Buffer.concat([this.#iv, this.#sequenceBytes()]))
-    const sealed = Buffer.concat([cipher.update(JSON.stringify(message)), cipher.final()])
-    return Buffer.concat([digest('sha256', this.#signingKey, this.#sequenceBytes(), sealed), sealed])
+    const ciphertext = Buffer.concat([cipher.update(JSON.stringify(message)), cipher.final()])
+    return Buffer.concat([digest('sha256', this.#signingKey, this.#sequenceBytes(), ciphertext), ciphertext])
   }
 
   /** Sends a request with the next sequence number and returns the raw HTTP response. */
@@ -110,11 +115,11 @@ export class TestKlapClient {
   }
 
   open(body: Buffer): unknown {
-    const sealed = body.subarray(32)
-    const right = digest('sha256', this.#signingKey, this.#sequenceBytes(), sealed)
-    assert.ok(right.equals(body.subarray(0, 32)), 'bad signature')
+    const ciphertext = body.subarray(32)
+    const expectedSignature = digest('sha256', this.#signingKey, this.#sequenceBytes(), ciphertext)
+    assert.ok(expectedSignature.equals(body.subarray(0, 32)), 'bad signature')
     const decipher = createDecipheriv('aes-128-cbc', this.#key, Buffer.concat([this.#iv, this.#sequenceBytes()]))
-    return JSON.parse(Buffer.concat([decipher.update(sealed), decipher.final()]).toString())
+    return JSON.parse(Buffer.concat([decipher.update(ciphertext), decipher.final()]).toString())
   }
 
   // biome-ignore lint/suspicious/noExplicitAny: the tests inspect responses of many different shapes.
@@ -129,12 +134,12 @@ export class TestKlapClient {
   }
 }
 
-export function xorCipher(data: Buffer, seal: boolean): Buffer {
+export function xorCipher(data: Buffer, encrypt: boolean): Buffer {
   let key = 0xab
   return Buffer.from(
     data.map((byte) => {
       const out = byte ^ key
-      key = seal ? out : byte
+      key = encrypt ? out : byte
       return out
     }),
   )

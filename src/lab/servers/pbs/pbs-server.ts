@@ -2,11 +2,11 @@ import type { IncomingMessage, ServerResponse } from 'node:http'
 import { createServer } from 'node:https'
 import { LAB_CERTIFICATE, LAB_KEY } from '../certificate.ts'
 import { Listener } from '../listener.ts'
-import { answerOf, PbsError, type PbsFault, type PbsState } from './answers.ts'
+import { handlePbsRequest, PbsError, type PbsFault, type PbsState } from './routes.ts'
 
 export const LAB_PBS_TOKEN = { id: 'watchdog@pbs!lab', secret: '1ab0ab1e-0000-4000-8000-1ab0ab1e0002' } as const
 
-const RESULTS: Readonly<Record<PbsFault, string>> = {
+const FAULT_DESCRIPTIONS: Readonly<Record<PbsFault, string>> = {
   'verify-fail': 'a snapshot on the Backup Server has failed its verification',
   'sync-fail': 'the sync job of the Backup Server has failed',
   stall: 'the Backup Server has run no job for three days',
@@ -22,19 +22,19 @@ export class PbsServer {
   privileges: PbsState['privileges'] = ['Datastore.Audit', 'Remote.Audit']
   version: PbsState['version'] = '4'
   readonly #faults = new Set<PbsFault>()
-  readonly #contents: () => Pick<PbsState, 'nowS' | 'snapshots'>
+  readonly #getContents: () => Pick<PbsState, 'nowS' | 'snapshots'>
   #listener!: Listener
 
-  private constructor(contents: () => Pick<PbsState, 'nowS' | 'snapshots'>) {
-    this.#contents = contents
+  private constructor(getContents: () => Pick<PbsState, 'nowS' | 'snapshots'>) {
+    this.#getContents = getContents
   }
 
-  static async open(address: string, port: number, contents: () => Pick<PbsState, 'nowS' | 'snapshots'>) {
-    const server = new PbsServer(contents)
-    const web = createServer({ key: LAB_KEY, cert: LAB_CERTIFICATE }, (request, response) =>
+  static async open(address: string, port: number, getContents: () => Pick<PbsState, 'nowS' | 'snapshots'>) {
+    const server = new PbsServer(getContents)
+    const httpsServer = createServer({ key: LAB_KEY, cert: LAB_CERTIFICATE }, (request, response) =>
       server.#serve(request, response),
     )
-    server.#listener = await Listener.open(address, port, (socket) => web.emit('connection', socket))
+    server.#listener = await Listener.open(address, port, (socket) => httpsServer.emit('connection', socket))
     return server
   }
 
@@ -47,7 +47,7 @@ export class PbsServer {
     if (fault === 'ok') this.#faults.clear()
     else this.#faults.add(fault)
     await this.#listener.set(this.#faults.has('off') ? 'closed' : 'answering')
-    return { ok: true, sentence: RESULTS[fault] }
+    return { ok: true, sentence: FAULT_DESCRIPTIONS[fault] }
   }
 
   stop(): Promise<void> {
@@ -59,12 +59,12 @@ export class PbsServer {
     const { pathname, searchParams } = new URL(request.url ?? '/', this.url)
     try {
       // Unlike in Proxmox VE, a colon precedes the secret (proxmox-auth-api, src/api/mod.rs, http_check_auth).
-      const given = /^PBSAPIToken[= ](.*)$/.exec(request.headers.authorization ?? '')?.[1]
-      if (given !== `${LAB_PBS_TOKEN.id}:${LAB_PBS_TOKEN.secret}`) throw new PbsError(401, 'authentication failed')
+      const token = /^PBSAPIToken[= ](.*)$/.exec(request.headers.authorization ?? '')?.[1]
+      if (token !== `${LAB_PBS_TOKEN.id}:${LAB_PBS_TOKEN.secret}`) throw new PbsError(401, 'authentication failed')
       if (request.method !== 'GET') throw new PbsError(403, 'permission check failed')
       if (!pathname.startsWith('/api2/json/')) throw new PbsError(404, `Path '${pathname}' not found.`)
-      const state = { ...this.#contents(), faults: this.#faults, privileges: this.privileges, version: this.version }
-      const data = answerOf(state, pathname.slice('/api2/json'.length), searchParams)
+      const state = { ...this.#getContents(), faults: this.#faults, privileges: this.privileges, version: this.version }
+      const data = handlePbsRequest(state, pathname.slice('/api2/json'.length), searchParams)
       response.writeHead(200, { 'content-type': 'application/json;charset=UTF-8' }).end(JSON.stringify({ data }))
     } catch (error) {
       if (!(error instanceof PbsError)) throw error

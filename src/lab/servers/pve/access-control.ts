@@ -1,9 +1,9 @@
 import { randomUUID } from 'node:crypto'
 import type { ProxmoxVersion } from '../../world/index.ts'
-import { type AccountDirectory, type Caller, checkPermission } from './access.ts'
+import { type AccountDirectory, type Caller, checkPermission } from './auth.ts'
+import { PveHttpError } from './http-error.ts'
 import { ALL_PRIVILEGES, type ApiToken, type ApiUser, type Grants } from './options.ts'
 import { type ApiMethodSchema, type ApiParameters, checkParameters } from './parameters.ts'
-import { PveHttpError } from './refusal.ts'
 
 /** LAB ONLY: the administrators of the emulated cluster. `LAB_ADMINISTRATOR` uses two-factor authentication. */
 export const LAB_ROOT = { name: 'root@pam', password: 'lab-only' } as const
@@ -24,15 +24,15 @@ const PRIVILEGES = [
   ]),
 ]
 /** The paths that `GET /access/permissions` lists even without an ACL entry. */
-const TOP_PATHS = ['/', '/access', '/access/groups', '/nodes', '/pool', '/sdn', '/storage', '/vms']
+const DEFAULT_ACL_PATHS = ['/', '/access', '/access/groups', '/nodes', '/pool', '/sdn', '/storage', '/vms']
 
 type User = { readonly password?: string; readonly tokens: Map<string, { secret: string; privsep: boolean }> }
 type AclEntry = { path: string; type: 'user' | 'token'; ugid: string; roleid: string; propagate: 0 | 1 }
 type Operation = {
   /** The names of the parameters. Optional ones end with `?`. */
-  readonly takes: readonly string[]
+  readonly parameterNames: readonly string[]
   readonly needs?: readonly [path: string, privilege: string]
-  readonly run: (given: ApiParameters, version: ProxmoxVersion) => unknown
+  readonly run: (params: ApiParameters, version: ProxmoxVersion) => unknown
 }
 
 /**
@@ -52,17 +52,17 @@ export class AccessControl implements AccountDirectory {
 
   user(name: string): ApiUser | undefined {
     const user = this.users.get(name)
-    return user && { password: user.password, grants: this.#grantsOf([name]) }
+    return user && { password: user.password, grants: this.#computeGrants([name]) }
   }
 
   /** Looks up a token. With privilege separation, it has only the privileges granted to both the token and its user. */
   token(id: string): ApiToken | undefined {
     const [user = '', name = ''] = id.split('!')
     const token = this.users.get(user)?.tokens.get(name)
-    return token && { secret: token.secret, grants: this.#grantsOf(token.privsep ? [user, id] : [user]) }
+    return token && { secret: token.secret, grants: this.#computeGrants(token.privsep ? [user, id] : [user]) }
   }
 
-  challengeOf(user: string): object | undefined {
+  getSecondFactorChallenge(user: string): object | undefined {
     return user === LAB_ADMINISTRATOR.name ? { totp: true, recovery: this.#hasRecoveryKey ? [0] : [] } : undefined
   }
 
@@ -75,18 +75,18 @@ export class AccessControl implements AccountDirectory {
   }
 
   /** Serves a call below `/access/` and returns its data, or throws an error response. */
-  serve(verb: string, path: string, given: ApiParameters, caller: Caller, version: ProxmoxVersion): unknown {
-    const [kind, id, below, name] = path.split('/').slice(2).map(decodeURIComponent)
-    const key = [verb, kind, id && '{id}', below, name && '{name}'].filter(Boolean).join(' ')
+  serve(verb: string, path: string, params: ApiParameters, caller: Caller, version: ProxmoxVersion): unknown {
+    const [kind, id, subresource, name] = path.split('/').slice(2).map(decodeURIComponent)
+    const key = [verb, kind, id && '{id}', subresource, name && '{name}'].filter(Boolean).join(' ')
     const operation = this.#operations(id ?? '', name ?? '')[key]
     if (operation === undefined) throw new PveHttpError(501, `Method '${verb} ${path}' not implemented`)
-    const { takes, needs } = operation
-    if (needs !== undefined) checkPermission(['perm', needs[0], [needs[1]]], given, caller)
+    const { parameterNames, needs } = operation
+    if (needs !== undefined) checkPermission(['perm', needs[0], [needs[1]]], params, caller)
     const parameters: ApiMethodSchema['parameters'] = Object.fromEntries(
-      takes.map((each) => [each.replace('?', ''), { optional: Number(each.endsWith('?')) }]),
+      parameterNames.map((item) => [item.replace('?', ''), { optional: Number(item.endsWith('?')) }]),
     )
-    checkParameters(path, { parameters }, given, version)
-    return operation.run(given, version) ?? null
+    checkParameters(path, { parameters }, params, version)
+    return operation.run(params, version) ?? null
   }
 
   #operations(id: string, name: string): Readonly<Record<string, Operation>> {
@@ -94,7 +94,7 @@ export class AccessControl implements AccountDirectory {
     const modifyRoles = ['/access', 'Sys.Modify'] as const
     return {
       'GET users': {
-        takes: ['full?', 'enabled?'],
+        parameterNames: ['full?', 'enabled?'],
         run: ({ full }) =>
           [...this.users].map(([userid, { tokens }]) => ({
             userid,
@@ -104,7 +104,7 @@ export class AccessControl implements AccountDirectory {
           })),
       },
       'POST users': {
-        takes: ['userid', 'comment?'],
+        parameterNames: ['userid', 'comment?'],
         needs: modifyUsers,
         run: ({ userid = '' }) => {
           if (this.users.has(userid)) throw new PveHttpError(500, `create user failed: user '${userid}' already exists`)
@@ -112,10 +112,10 @@ export class AccessControl implements AccountDirectory {
         },
       },
       'POST users {id} token {name}': {
-        takes: ['privsep?', 'comment?', 'expire?'],
+        parameterNames: ['privsep?', 'comment?', 'expire?'],
         needs: modifyUsers,
         run: ({ privsep = '1' }) => {
-          const { tokens } = this.#existingUser(id)
+          const { tokens } = this.#requireUser(id)
           const errors = { tokenid: 'Token already exists.' }
           if (tokens.has(name)) throw new PveHttpError(400, 'Parameter verification failed.', { errors })
           const secret = randomUUID()
@@ -124,49 +124,52 @@ export class AccessControl implements AccountDirectory {
         },
       },
       'DELETE users {id} token {name}': {
-        takes: [],
+        parameterNames: [],
         needs: modifyUsers,
         run: () => {
-          const isDeleted = this.#existingUser(id).tokens.delete(name)
+          const isDeleted = this.#requireUser(id).tokens.delete(name)
           if (!isDeleted) throw new PveHttpError(500, `no such token '${name}' for user '${id}'`)
           this.acl = this.acl.filter(({ ugid }) => ugid !== `${id}!${name}`)
         },
       },
       'GET roles': {
-        takes: [],
+        parameterNames: [],
         run: () => [...this.roles].map(([roleid, privileges]) => ({ roleid, privs: privileges.toSorted().join(',') })),
       },
       'POST roles': {
-        takes: ['roleid', 'privs?'],
+        parameterNames: ['roleid', 'privs?'],
         needs: modifyRoles,
         run: ({ roleid = '', privs }, version) => {
           if (this.roles.has(roleid)) throw new PveHttpError(500, `create role failed: role '${roleid}' already exists`)
-          this.roles.set(roleid, validPrivileges(privs, version))
+          this.roles.set(roleid, parsePrivileges(privs, version))
         },
       },
       'PUT roles {id}': {
-        takes: ['privs?', 'append?'],
+        parameterNames: ['privs?', 'append?'],
         needs: modifyRoles,
         run: ({ privs, append }, version) => {
-          const before = this.roles.get(id)
-          if (before === undefined) throw new PveHttpError(500, `update role failed: role '${id}' does not exist`)
-          this.roles.set(id, [...new Set([...(append === '1' ? before : []), ...validPrivileges(privs, version)])])
+          const currentPrivileges = this.roles.get(id)
+          if (currentPrivileges === undefined)
+            throw new PveHttpError(500, `update role failed: role '${id}' does not exist`)
+          this.roles.set(id, [
+            ...new Set([...(append === '1' ? currentPrivileges : []), ...parsePrivileges(privs, version)]),
+          ])
         },
       },
-      'GET acl': { takes: [], run: () => this.acl },
+      'GET acl': { parameterNames: [], run: () => this.acl },
       'PUT acl': {
-        takes: ['path', 'roles', 'users?', 'tokens?', 'propagate?', 'delete?'],
+        parameterNames: ['path', 'roles', 'users?', 'tokens?', 'propagate?', 'delete?'],
         needs: ['{path}', 'Permissions.Modify'],
-        run: (given) => this.#updateAcl(given),
+        run: (params) => this.#updateAcl(params),
       },
     }
   }
 
   #updateAcl({ path = '', roles: roleid = '', users, tokens, propagate, delete: remove }: ApiParameters): void {
-    const refuse = (why: string) => new PveHttpError(500, `ACL update failed: ${why}`)
-    if (!this.roles.has(roleid)) throw refuse(`role '${roleid}' does not exist`)
-    if (users !== undefined && !this.users.has(users)) throw refuse(`user '${users}' does not exist`)
-    if (tokens !== undefined && this.token(tokens) === undefined) throw refuse(`no such token '${tokens}'`)
+    const aclError = (reason: string) => new PveHttpError(500, `ACL update failed: ${reason}`)
+    if (!this.roles.has(roleid)) throw aclError(`role '${roleid}' does not exist`)
+    if (users !== undefined && !this.users.has(users)) throw aclError(`user '${users}' does not exist`)
+    if (tokens !== undefined && this.token(tokens) === undefined) throw aclError(`no such token '${tokens}'`)
     for (const [type, ugid] of [['user', users] as const, ['token', tokens] as const]) {
       if (ugid === undefined) continue
       this.acl = this.acl.filter((entry) => entry.path !== path || entry.ugid !== ugid || entry.roleid !== roleid)
@@ -174,30 +177,32 @@ export class AccessControl implements AccountDirectory {
     }
   }
 
-  #existingUser(name: string): User {
+  #requireUser(name: string): User {
     const user = this.users.get(name)
     if (user === undefined) throw new PveHttpError(500, `no such user ('${name}')`)
     return user
   }
 
   /** Returns the privileges that all of the given users and tokens have. */
-  #grantsOf(holders: readonly string[]): Grants {
-    const paths = new Set([...TOP_PATHS, ...this.acl.map(({ path }) => path)])
+  #computeGrants(principals: readonly string[]): Grants {
+    const paths = new Set([...DEFAULT_ACL_PATHS, ...this.acl.map(({ path }) => path)])
     const grants = [...paths].map((path) => {
-      const held = holders.map((holder) => this.#privilegesOf(holder, path))
-      return [path, PRIVILEGES.filter((privilege) => held.every((each) => each.includes(privilege)))] as const
+      const privilegeLists = principals.map((principal) => this.#resolvePrivileges(principal, path))
+      return [path, PRIVILEGES.filter((privilege) => privilegeLists.every((item) => item.includes(privilege)))] as const
     })
     return Object.fromEntries(grants.filter(([, privileges]) => privileges.length > 0))
   }
 
   /** Returns the privileges of a user or token on `path`. ACL entries on a deeper path override inherited entries. */
-  #privilegesOf(holder: string, path: string): readonly string[] {
-    if (holder === LAB_ROOT.name) return PRIVILEGES
-    for (let at = path; ; at = at.slice(0, at.lastIndexOf('/')) || '/') {
+  #resolvePrivileges(principal: string, path: string): readonly string[] {
+    if (principal === LAB_ROOT.name) return PRIVILEGES
+    for (let currentPath = path; ; currentPath = currentPath.slice(0, currentPath.lastIndexOf('/')) || '/') {
       const entries = this.acl.filter(
-        (entry) => entry.ugid === holder && entry.path === at && (at === path || entry.propagate === 1),
+        (entry) =>
+          entry.ugid === principal && entry.path === currentPath && (currentPath === path || entry.propagate === 1),
       )
-      if (entries.length > 0 || at === '/') return entries.flatMap(({ roleid }) => this.roles.get(roleid) ?? [])
+      if (entries.length > 0 || currentPath === '/')
+        return entries.flatMap(({ roleid }) => this.roles.get(roleid) ?? [])
     }
   }
 }
@@ -207,10 +212,10 @@ function listTokens(tokens: User['tokens']) {
 }
 
 /** Parses a list of privileges. As in Proxmox, a single unknown privilege makes the whole call fail. */
-function validPrivileges(list: string | undefined, version: ProxmoxVersion): readonly string[] {
+function parsePrivileges(list: string | undefined, version: ProxmoxVersion): readonly string[] {
   const privileges = list?.split(/[,; ]+/) ?? []
-  const absent = version.startsWith('9') ? REMOVED_IN_PVE9 : ADDED_IN_PVE9
-  const invalid = privileges.find((privilege) => !PRIVILEGES.includes(privilege) || absent.test(privilege))
+  const unsupportedPattern = version.startsWith('9') ? REMOVED_IN_PVE9 : ADDED_IN_PVE9
+  const invalid = privileges.find((privilege) => !PRIVILEGES.includes(privilege) || unsupportedPattern.test(privilege))
   if (invalid !== undefined) throw new PveHttpError(500, `invalid privilege '${invalid}'`)
   return privileges
 }

@@ -1,24 +1,24 @@
 import type { BackupJobSpec } from '../../world/cluster/spec.ts'
 import { addTask, backupLogLines } from '../../world/cluster/tasks.ts'
 import type { Cluster, Task } from '../../world/cluster/types.ts'
-import type { ApiCall } from './call.ts'
+import type { ApiCall } from './api-call.ts'
 
 const MINUTE_MS = 60_000
 const DAY_MS = 1_440 * MINUTE_MS
-const PAST_RUNS = 3
+const PAST_RUN_COUNT = 3
 
-type Site = Pick<ApiCall, 'world' | 'cluster' | 'wall'>
+type SchedulerContext = Pick<ApiCall, 'world' | 'cluster' | 'wall'>
 
 /** Parses a schedule. The lab supports a time of day such as `02:00`, and an interval in minutes such as `*\/5`. */
-function periodOf(schedule: string): { readonly everyMs: number; readonly atMs: number } {
+function parseSchedule(schedule: string): { readonly everyMs: number; readonly atMs: number } {
   const [, step, hour, minute] = /^(?:\*\/(\d+)|(\d+):(\d+))$/.exec(schedule) ?? []
   if (step !== undefined) return { everyMs: Number(step) * MINUTE_MS, atMs: 0 }
   if (hour === undefined) throw new RangeError(`the lab does not know the schedule ${schedule}`)
   return { everyMs: DAY_MS, atMs: (Number(hour) * 60 + Number(minute)) * MINUTE_MS }
 }
 
-export function nextDueMs(schedule: string, wallMs: number): number {
-  const { everyMs, atMs } = periodOf(schedule)
+export function nextBackupRunMs(schedule: string, wallMs: number): number {
+  const { everyMs, atMs } = parseSchedule(schedule)
   return (Math.floor((wallMs - atMs) / everyMs) + 1) * everyMs + atMs
 }
 
@@ -29,16 +29,18 @@ const schedulers = new WeakMap<Cluster, { lastCheckedMs: number; readonly archiv
  * happens here because schedules follow the wall clock, which is not available in the simulated world. Returns the runs
  * from before the lab started, oldest first. Those runs appear only in the nodes' task archives.
  */
-export function runBackupJobs(site: Site): readonly Task[] {
-  const { world, cluster, wall } = site
-  const scheduler = schedulers.get(cluster) ?? { lastCheckedMs: world.nowMs, archive: pastRuns(site) }
+export function runBackupJobs(context: SchedulerContext): readonly Task[] {
+  const { world, cluster, wall } = context
+  const scheduler = schedulers.get(cluster) ?? { lastCheckedMs: world.nowMs, archive: generatePastRuns(context) }
   schedulers.set(cluster, scheduler)
   for (const job of cluster.backupJobs) {
-    const dueMs = wall.toLabMs(nextDueMs(job.schedule, wall.ms(world.nowMs)) - periodOf(job.schedule).everyMs)
+    const dueMs = wall.toLabMs(
+      nextBackupRunMs(job.schedule, wall.ms(world.nowMs)) - parseSchedule(job.schedule).everyMs,
+    )
     if (job.enabled === false || dueMs <= scheduler.lastCheckedMs || cluster.backupFault === 'miss') continue
     for (const { name, running, quorate, bootedMs, health } of cluster.nodes) {
-      const isAble = running && quorate && bootedMs <= dueMs && !health.stoppedServices.has('pvescheduler')
-      const run = isAble ? runOf(cluster, job, name) : undefined
+      const canRun = running && quorate && bootedMs <= dueMs && !health.stoppedServices.has('pvescheduler')
+      const run = canRun ? buildBackupTask(cluster, job, name) : undefined
       if (run !== undefined) addTask(world, cluster, { ...run, forMs: 0 })
     }
   }
@@ -46,14 +48,14 @@ export function runBackupJobs(site: Site): readonly Task[] {
   return scheduler.archive
 }
 
-function pastRuns({ world, cluster, wall }: Site): Task[] {
-  const healthy = { ...cluster, backupsFail: false, backupFault: undefined }
+function generatePastRuns({ world, cluster, wall }: SchedulerContext): Task[] {
+  const healthyCluster = { ...cluster, backupsFail: false, backupFault: undefined }
   const jobs = cluster.backupJobs.filter(({ enabled, schedule }) => enabled !== false && schedule.includes(':'))
   const runs = jobs.flatMap((job) =>
-    Array.from({ length: PAST_RUNS }, (_, night) => {
-      const startMs = wall.toLabMs(nextDueMs(job.schedule, wall.ms(world.nowMs)) - (night + 1) * DAY_MS)
+    Array.from({ length: PAST_RUN_COUNT }, (_, night) => {
+      const startMs = wall.toLabMs(nextBackupRunMs(job.schedule, wall.ms(world.nowMs)) - (night + 1) * DAY_MS)
       return cluster.nodes.flatMap(({ name }) => {
-        const run = runOf(healthy, job, name)
+        const run = buildBackupTask(healthyCluster, job, name)
         const endMs = Math.min(world.nowMs, wall.toLabMs(wall.ms(startMs) + MINUTE_MS))
         return run === undefined ? [] : { ...run, user: 'root@pam', startMs, endMs, endsAtMs: endMs, status: 'OK' }
       })
@@ -66,13 +68,13 @@ function pastRuns({ world, cluster, wall }: Site): Task[] {
  * Returns the task that a job runs on a node. A job with an explicit list of guests creates no task on a node that
  * hosts none of those guests (PVE/API2/VZDump.pm).
  */
-function runOf(cluster: Cluster, { vmids, storage }: BackupJobSpec, node: string) {
+function buildBackupTask(cluster: Cluster, { vmids, storage }: BackupJobSpec, node: string) {
   const guests = cluster.guests.filter((guest) => guest.node === node && (vmids?.includes(guest.vmid) ?? true))
   if (guests.length === 0 && vmids !== undefined) return undefined
   const lines = [
     `INFO: starting new backup job: vzdump ${vmids?.join(' ') ?? '--all 1'} --quiet 1 --notes-template '{{guestname}}' --storage ${storage} --mode snapshot`,
     ...backupLogLines(guests.slice(cluster.backupFault === 'omit' && guests.length > 1 ? 1 : 0), cluster.backupsFail),
   ]
-  const endsAs = cluster.backupsFail && guests.length > 0 ? 'job errors' : 'OK'
-  return { node, type: 'vzdump', id: guests.length === 1 ? `${guests[0]?.vmid}` : '', endsAs, lines }
+  const finalStatus = cluster.backupsFail && guests.length > 0 ? 'job errors' : 'OK'
+  return { node, type: 'vzdump', id: guests.length === 1 ? `${guests[0]?.vmid}` : '', finalStatus, lines }
 }

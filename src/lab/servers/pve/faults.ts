@@ -1,7 +1,7 @@
 import type { ProxmoxVersion } from '../../world/index.ts'
 
 /**
- * Faults of a node's API that are independent of the simulated world. `slowMs` delays each response, and `answers`
+ * Faults of a node's API that are independent of the simulated world. `responseDelayMs` delays each response, and `answers`
  * changes it:
  * - `html`: a proxy's HTML page is sent instead of JSON.
  * - `cut-off`: the body is truncated.
@@ -10,7 +10,7 @@ import type { ProxmoxVersion } from '../../world/index.ts'
  * - `silent`: the request is accepted but never gets a response.
  */
 export type PveFaults = {
-  readonly slowMs: number
+  readonly responseDelayMs: number
   readonly answers: 'as-usual' | 'html' | 'cut-off' | 'not-json' | 'unauthorized' | 'silent'
   /** The faults apply only to paths with this prefix. By default they apply to all paths. */
   readonly only: string
@@ -23,7 +23,7 @@ export type PveFaults = {
 }
 
 export const NO_PVE_FAULTS: PveFaults = {
-  slowMs: 0,
+  responseDelayMs: 0,
   answers: 'as-usual',
   only: '/',
   journalPadding: 0,

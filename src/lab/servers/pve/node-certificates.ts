@@ -5,7 +5,7 @@ import { issueCertificate } from '../x509.ts'
 import type { PveOptions } from './options.ts'
 
 /** The subject of `LAB_CERTIFICATE`. */
-const AUTHORITY = { organization: 'proxmox-watchdog lab only', name: 'pve-lab.invalid' }
+const CA_SUBJECT = { organization: 'proxmox-watchdog lab only', name: 'pve-lab.invalid' }
 
 /**
  * The TLS certificates that the hosts present. As in Proxmox, the cluster's CA signs one certificate per node, valid
@@ -15,7 +15,7 @@ const AUTHORITY = { organization: 'proxmox-watchdog lab only', name: 'pve-lab.in
 export class NodeCertificates {
   readonly #world: World
   readonly #options: PveOptions
-  readonly #byHost = new Map<string, string>()
+  readonly #certificatesByHost = new Map<string, string>()
 
   constructor(world: World, options: PveOptions) {
     this.#world = world
@@ -23,25 +23,25 @@ export class NodeCertificates {
   }
 
   of(host: string): { readonly own: string; readonly custom?: string } {
-    return { own: this.#ownCertificateOf(host), custom: this.#options.customCertificates?.[host] }
+    return { own: this.#getNodeCertificate(host), custom: this.#options.customCertificates?.[host] }
   }
 
-  #ownCertificateOf(host: string): string {
+  #getNodeCertificate(host: string): string {
     const node = this.#options.nodeCertificates ? findNode(this.#world, host)?.node : undefined
     if (node === undefined) return LAB_CERTIFICATE
     const certificate =
-      this.#byHost.get(host) ??
+      this.#certificatesByHost.get(host) ??
       issueCertificate({
         subject: { organization: 'Proxmox Virtual Environment', name: `${host}.lab.invalid` },
         publicKey: createPublicKey(LAB_KEY),
-        issuer: AUTHORITY,
+        issuer: CA_SUBJECT,
         issuerKey: createPrivateKey(LAB_KEY),
-        validFor: [node.address, host, `${host}.lab.invalid`],
+        subjectAltNames: [node.address, host, `${host}.lab.invalid`],
         isAuthority: false,
         fromMs: Date.UTC(2020, 0),
         untilMs: Date.UTC(2049, 0),
       })
-    this.#byHost.set(host, certificate)
+    this.#certificatesByHost.set(host, certificate)
     return certificate
   }
 }

@@ -57,13 +57,17 @@ export type PveOptions = {
 /** How long Proxmox takes to report each kind of failure, in milliseconds of real time. */
 export type PveDelays = {
   /** The delay before a wrong password or token is rejected. */
-  readonly refusedLoginMs: number
+  readonly loginFailureDelayMs: number
   /** The delay before a request that is proxied to an unreachable node fails with HTTP 595. */
-  readonly unreachableMs: number
+  readonly unreachableNodeDelayMs: number
   /** The timeout for locking the cluster file system without quorum. */
   readonly lockMs: number
 }
-export const DEFAULT_PVE_DELAYS: PveDelays = { refusedLoginMs: 3_000, unreachableMs: 3_000, lockMs: 10_000 }
+export const DEFAULT_PVE_DELAYS: PveDelays = {
+  loginFailureDelayMs: 3_000,
+  unreachableNodeDelayMs: 3_000,
+  lockMs: 10_000,
+}
 
 const FULL_GRANTS: Grants = { '/': ALL_PRIVILEGES }
 export const LAB_TOKENS: Readonly<Record<string, ApiToken>> = {

@@ -1,6 +1,6 @@
 import type { ProxmoxVersion } from '../../world/index.ts'
 import schema from './api-schema.json' with { type: 'json' }
-import { PveHttpError } from './refusal.ts'
+import { PveHttpError } from './http-error.ts'
 
 type ParameterSchema = {
   readonly type?: string
@@ -42,30 +42,30 @@ export type ApiParameters = Readonly<Record<string, string>>
 export function checkParameters(
   path: string,
   method: ApiMethodSchema,
-  given: ApiParameters,
+  parameters: ApiParameters,
   version: ProxmoxVersion,
 ): void {
-  const unknown = version.startsWith('9') ? [] : (PARAMETERS_ADDED_IN_PVE9[path] ?? [])
+  const unsupportedNames = version.startsWith('9') ? [] : (PARAMETERS_ADDED_IN_PVE9[path] ?? [])
   const errors: Record<string, string> = {}
-  for (const [name, value] of Object.entries(given)) {
+  for (const [name, value] of Object.entries(parameters)) {
     const property = Object.hasOwn(method.parameters, name) ? method.parameters[name] : undefined
-    const trouble =
-      property === undefined || unknown.includes(name)
+    const error =
+      property === undefined || unsupportedNames.includes(name)
         ? 'property is not defined in schema and the schema does not allow additional properties'
-        : validationErrorOf(property, value)
-    if (trouble !== undefined) errors[name] = trouble
+        : validateParameter(property, value)
+    if (error !== undefined) errors[name] = error
   }
   for (const [name, { optional }] of Object.entries(method.parameters)) {
-    if (optional !== 1 && !Object.hasOwn(given, name)) errors[name] = 'property is missing and it is not optional'
+    if (optional !== 1 && !Object.hasOwn(parameters, name)) errors[name] = 'property is missing and it is not optional'
   }
   if (Object.keys(errors).length > 0) throw new PveHttpError(400, 'Parameter verification failed.', { errors })
 }
 
-function validationErrorOf(property: ParameterSchema, value: string): string | undefined {
+function validateParameter(property: ParameterSchema, value: string): string | undefined {
   const { type, minimum, maximum, maxLength } = property
   if (type === 'integer' || type === 'number') {
-    const shape = type === 'integer' ? /^[+-]?\d+$/ : /^[+-]?\d+(\.\d+)?$/
-    if (!shape.test(value)) return `type check ('${type}') failed - got '${value}'`
+    const numberPattern = type === 'integer' ? /^[+-]?\d+$/ : /^[+-]?\d+(\.\d+)?$/
+    if (!numberPattern.test(value)) return `type check ('${type}') failed - got '${value}'`
     if (minimum !== undefined && Number(value) < minimum) return `value must have a minimum value of ${minimum}`
     if (maximum !== undefined && Number(value) > maximum) return `value must have a maximum value of ${maximum}`
     return undefined

@@ -1,11 +1,11 @@
 import { afterEach, describe, expect, test } from 'vitest'
-import { claimNetwork, FREE_PORTS } from '../../testing/network.ts'
+import { FREE_PORTS, reserveSubnet } from '../../testing/network.ts'
 import { type ClusterSpec, homeLabWithCluster } from '../../world/index.ts'
 import { LAB_API_USER, type Lab, type LabOptions, type PveOptions, startLab } from '../index.ts'
 import { requestNodeApi } from './test-client.ts'
 
-const NETWORK = await claimNetwork()
-const NO_DELAYS = { refusedLoginMs: 0, unreachableMs: 0, lockMs: 0 }
+const NETWORK = await reserveSubnet()
+const NO_DELAYS = { loginFailureDelayMs: 0, unreachableNodeDelayMs: 0, lockMs: 0 }
 const TIME_SCALE = 200
 
 const cleanup: (() => unknown)[] = []
@@ -42,7 +42,7 @@ describe('authentication and permissions', () => {
   test("the API rejects a missing or wrong token, while the host's web page is public", async () => {
     const lab = await start()
     const none = await requestNodeApi(lab, 'pve1', '/version', { headers: {} })
-    expect([none.status, none.phrase, none.json]).toEqual([401, 'No ticket', { data: null }])
+    expect([none.status, none.reasonPhrase, none.json]).toEqual([401, 'No ticket', { data: null }])
     for (const Authorization of ['PVEAPIToken=watchdog@pve!lab=wrong', 'PVEAPIToken=none@pve!x=y', 'PVEAPIToken=']) {
       expect((await requestNodeApi(lab, 'pve1', '/version', { headers: { Authorization } })).status).toBe(401)
     }
@@ -62,7 +62,7 @@ describe('authentication and permissions', () => {
         form: {},
         headers: { ...cookie, ...headers },
       })
-    expect((await write({})).phrase).toBe('Permission denied - invalid csrf token')
+    expect((await write({})).reasonPhrase).toBe('Permission denied - invalid csrf token')
     expect((await write({ CSRFPreventionToken: 'x:y' })).status).toBe(401)
     expect((await write({ CSRFPreventionToken: CSRFPreventionToken! })).status).toBe(200)
     const again = { username: LAB_API_USER.name, password: ticket! }
@@ -71,10 +71,12 @@ describe('authentication and permissions', () => {
     ).toBe(200)
     const wrong = { ...form, password: 'wrong' }
     const refused = await requestNodeApi(lab, 'pve1', '/access/ticket', { method: 'POST', form: wrong, headers: {} })
-    expect([refused.status, refused.phrase]).toEqual([401, 'authentication failure'])
+    expect([refused.status, refused.reasonPhrase]).toEqual([401, 'authentication failure'])
     const stamp = (Math.floor(Date.now() / 1000) - 7_300).toString(16).toUpperCase()
     const old = { Cookie: `PVEAuthCookie=${encodeURIComponent(ticket!.replace(/:[0-9A-F]{8}::/, `:${stamp}::`))}` }
-    expect((await requestNodeApi(lab, 'pve1', '/version', { headers: old })).phrase).toContain('invalid PVE ticket')
+    expect((await requestNodeApi(lab, 'pve1', '/version', { headers: old })).reasonPhrase).toContain(
+      'invalid PVE ticket',
+    )
   })
 
   test('the API rejects an expired ticket', async () => {
@@ -95,7 +97,7 @@ describe('authentication and permissions', () => {
     const ask = (path: string) => requestNodeApi(lab, 'pve1', path, { headers })
     expect((await ask('/cluster/status')).status).toBe(200)
     const journal = await ask('/nodes/pve1/journal')
-    expect([journal.status, journal.phrase]).toEqual([403, 'Permission check failed (/nodes/pve1, Sys.Syslog)'])
+    expect([journal.status, journal.reasonPhrase]).toEqual([403, 'Permission check failed (/nodes/pve1, Sys.Syslog)'])
     expect((await ask('/nodes/pve1/apt/update')).status).toBe(403)
     expect((await ask('/nodes/pve1/qemu/100/config')).status).toBe(403)
     expect((await ask('/nodes/pve1/qemu')).data).toEqual([])
@@ -119,7 +121,7 @@ describe('requests', () => {
   test('the API rejects unknown, missing and mistyped parameters and names them', async () => {
     const lab = await start()
     const bad = await requestNodeApi(lab, 'pve1', '/cluster/resources?type=guest&foo=1')
-    expect([bad.status, bad.phrase]).toEqual([400, 'Parameter verification failed.'])
+    expect([bad.status, bad.reasonPhrase]).toEqual([400, 'Parameter verification failed.'])
     expect(bad.json).toMatchObject({
       data: null,
       errors: { type: expect.stringContaining('enumeration'), foo: expect.stringContaining('not defined in schema') },
@@ -129,7 +131,9 @@ describe('requests', () => {
     const typed = await requestNodeApi(lab, 'pve1', '/nodes/pve1/tasks?limit=many&errors=perhaps')
     expect(Object.keys((typed.json as { errors: Row }).errors)).toEqual(['limit', 'errors'])
     expect((await requestNodeApi(lab, 'pve1', '/cluster/nothing')).status).toBe(501)
-    expect((await requestNodeApi(lab, 'pve1', '/nodes/pve9/status')).phrase).toContain("hostname lookup 'pve9' failed")
+    expect((await requestNodeApi(lab, 'pve1', '/nodes/pve9/status')).reasonPhrase).toContain(
+      "hostname lookup 'pve9' failed",
+    )
     expect((await requestNodeApi(lab, 'pve1', '/nodes/pve1/qemu/999/config')).status).toBe(500)
   })
 
@@ -138,7 +142,7 @@ describe('requests', () => {
     expect((await requestNodeApi(lab, 'pve1', '/nodes/pve3/status')).status).toBe(200)
     await lab.act({ kind: 'hang', host: 'pve3' })
     const gone = await requestNodeApi(lab, 'pve1', '/nodes/pve3/status')
-    expect([gone.status, gone.phrase, gone.body]).toEqual([595, 'No route to host', ''])
+    expect([gone.status, gone.reasonPhrase, gone.body]).toEqual([595, 'No route to host', ''])
   })
 
   test('older Proxmox versions have fewer fields and routes', async () => {
@@ -168,9 +172,12 @@ describe('a cluster with failures', () => {
     const web = (await rows(lab, 'pve4', '/cluster/resources?type=vm')).find(({ vmid }) => vmid === 100)
     expect(web).toMatchObject({ node: 'pve1', status: 'running' })
     const write = await requestNodeApi(lab, 'pve4', '/nodes/pve4/qemu/104/status/start', { method: 'POST', form: {} })
-    expect([write.status, write.phrase]).toEqual([500, expect.stringContaining('Permission denied')])
+    expect([write.status, write.reasonPhrase]).toEqual([500, expect.stringContaining('Permission denied')])
     const replication = await requestNodeApi(lab, 'pve4', '/nodes/pve4/replication')
-    expect([replication.status, replication.phrase]).toEqual([500, expect.stringMatching(/^cfs-lock .* no quorum!$/)])
+    expect([replication.status, replication.reasonPhrase]).toEqual([
+      500,
+      expect.stringMatching(/^cfs-lock .* no quorum!$/),
+    ])
     expect((await rows(lab, 'pve1', '/cluster/ha/status/current'))[0]).toMatchObject({ quorate: 1 })
   })
 
@@ -203,7 +210,7 @@ describe('a cluster with failures', () => {
     await lab.act({ kind: 'qdevice-daemon-stop', host: 'pve1' })
     expect((await requestNodeApi(lab, 'pve1', '/cluster/config/qdevice')).data).toEqual({})
     expect(((await requestNodeApi(lab, 'pve2', '/cluster/config/qdevice')).data as Row).State).toBe('Connect failed')
-    const network = await claimNetwork()
+    const network = await reserveSubnet()
     const bare = await start({ qdevice: undefined } as unknown as Partial<ClusterSpec>, {}, { network })
     expect((await requestNodeApi(bare, 'pve1', '/cluster/config/qdevice')).data).toEqual({})
   })
@@ -252,7 +259,7 @@ describe('write operations', () => {
         })
       }
       expect((await ask('one')).status).toBe(200)
-      expect((await ask('two')).phrase).toBe(`Permission check failed (${path}, ${privilege})`)
+      expect((await ask('two')).reasonPhrase).toBe(`Permission check failed (${path}, ${privilege})`)
     },
   )
 
@@ -381,7 +388,7 @@ describe('injected API faults', () => {
   test('an unresponsive or slow node sends no response and does not delay stopping the lab', async () => {
     const lab = await start()
     lab.proxmox().setFaults('pve1', { answers: 'silent' })
-    lab.proxmox().setFaults('pve2', { slowMs: 20_000 })
+    lab.proxmox().setFaults('pve2', { responseDelayMs: 20_000 })
     const waiting = [requestNodeApi(lab, 'pve1', '/version'), requestNodeApi(lab, 'pve2', '/version')]
     expect((await requestNodeApi(lab, 'pve3', '/version')).status).toBe(200)
     const ended = Promise.allSettled(waiting)

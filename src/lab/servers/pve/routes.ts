@@ -1,107 +1,132 @@
-import { agentExec, agentExecStatus, agentFileRead, agentOsInfo, agentPing } from './agent-answers.ts'
-import type { RouteHandler } from './call.ts'
-import { getCephStatus, setCephFlag } from './ceph-answers.ts'
+import { execAgentCommand, getAgentExecStatus, getAgentOsInfo, pingAgent, readAgentFile } from './agent-handlers.ts'
+import type { RouteHandler } from './api-call.ts'
+import { getCephStatus, setCephFlag } from './ceph-handlers.ts'
 import {
-  clusterStatus,
   getClusterOptions,
+  getClusterStatus,
   getQdeviceStatus,
   getVersion,
   listCorosyncNodes,
   listNodes,
-} from './cluster-answers.ts'
-import { getSmart, getZfsPool, listDisks, listThinPools, listZfsPools } from './disk-answers.ts'
-import { agentInterfaces, containerInterfaces, guestConfig, guestStatus, listNodeGuests } from './guest-answers.ts'
+} from './cluster-handlers.ts'
+import { getSmart, getZfsPool, listDisks, listThinPools, listZfsPools } from './disk-handlers.ts'
+import {
+  guestConfigHandler,
+  guestStatusHandler,
+  listAgentInterfaces,
+  listContainerInterfaces,
+  listNodeGuests,
+} from './guest-handlers.ts'
 import {
   getCurrentHaStatus,
   getHaManagerStatus,
-  haGroups,
   handleArmHa,
   handleDisarmHa,
-  haResources,
-  haRules,
+  listHaGroups,
+  listHaResources,
+  listHaRules,
   setHaResource,
-} from './ha-answers.ts'
-import { guestHistory, metricsExport, nodeHistory, storageHistory } from './history-answers.ts'
-import { getJournal } from './journal-answer.ts'
-import { migrateGuest, migrationCheck } from './migration-answers.ts'
+} from './ha-handlers.ts'
+import { exportMetrics, getNodeRrdData, getStorageRrdData, guestRrdDataHandler } from './history-handlers.ts'
+import { getJournal } from './journal-handler.ts'
+import { migrateGuest, migrationCheckHandler } from './migration-handlers.ts'
 import {
-  backupJobs,
-  clusterReplication,
+  getNodeStatus,
   getNodeTime,
+  getStorageStatus,
   getSubscription,
+  listBackupJobs,
+  listClusterReplications,
   listGuestsWithoutBackup,
+  listNodeReplications,
   listServices,
-  nodeReplication,
-  nodeStatus,
-  nodeStorage,
+  listStorageStatuses,
   scheduleReplicationNow,
-  storageStatus,
-} from './node-answers.ts'
+} from './node-handlers.ts'
 import { API_SCHEMA, type ApiMethodSchema } from './parameters.ts'
-import { cephOsdTree, listCephMonitors, listCephPools, listInterfaces, listPciMappings } from './placement-answers.ts'
-import { bulkGuestAction, nodeConfig, rebootOrShutDownNode, startGuest, stopGuest, wakeOnLan } from './power-answers.ts'
-import { listResources } from './resource-answers.ts'
-import { deleteSnapshot, listSnapshots, rollBackSnapshot, storageContent, takeSnapshot } from './snapshot-answers.ts'
-import { listStorages } from './storage-answers.ts'
-import { clusterLog, clusterTasks, nodeTasks, taskLog, taskStatus } from './task-answers.ts'
-import { listCertificates, listPackageVersions, listPendingUpdates } from './update-answers.ts'
-import { pendingConfig, resetVm, resumeVm, setConfig } from './vm-answers.ts'
+import {
+  getCephOsdTree,
+  listCephMonitors,
+  listCephPools,
+  listInterfaces,
+  listPciMappings,
+} from './placement-handlers.ts'
+import {
+  bulkGuestActionHandler,
+  getNodeConfig,
+  rebootOrShutDownNode,
+  startGuest,
+  stopGuest,
+  wakeOnLan,
+} from './power-handlers.ts'
+import { listResources } from './resource-handlers.ts'
+import {
+  deleteSnapshot,
+  listSnapshots,
+  listStorageContent,
+  rollBackSnapshot,
+  takeSnapshot,
+} from './snapshot-handlers.ts'
+import { listStorages } from './storage-handlers.ts'
+import { getClusterLog, getTaskLog, getTaskStatus, listClusterTasks, listNodeTasks } from './task-handlers.ts'
+import { listCertificates, listPackageVersions, listPendingUpdates } from './update-handlers.ts'
+import { getPendingVmConfig, resetVm, resumeVm, setVmConfig } from './vm-handlers.ts'
 
 const GET_ROUTES: Readonly<Record<string, RouteHandler>> = {
   '/version': getVersion,
   '/storage': listStorages,
-  '/cluster/status': clusterStatus,
+  '/cluster/status': getClusterStatus,
   '/cluster/resources': listResources,
   '/cluster/config/nodes': listCorosyncNodes,
   '/cluster/config/qdevice': getQdeviceStatus,
   '/cluster/ha/status/current': getCurrentHaStatus,
   '/cluster/ha/status/manager_status': getHaManagerStatus,
-  '/cluster/ha/resources': haResources,
-  '/cluster/ha/rules': haRules,
-  '/cluster/ha/groups': haGroups,
-  '/cluster/backup': backupJobs,
+  '/cluster/ha/resources': listHaResources,
+  '/cluster/ha/rules': listHaRules,
+  '/cluster/ha/groups': listHaGroups,
+  '/cluster/backup': listBackupJobs,
   '/cluster/backup-info/not-backed-up': listGuestsWithoutBackup,
-  '/cluster/tasks': clusterTasks,
-  '/cluster/replication': clusterReplication,
-  '/cluster/log': clusterLog,
+  '/cluster/tasks': listClusterTasks,
+  '/cluster/replication': listClusterReplications,
+  '/cluster/log': getClusterLog,
   '/cluster/options': getClusterOptions,
-  '/cluster/metrics/export': metricsExport,
+  '/cluster/metrics/export': exportMetrics,
   '/cluster/ceph/status': getCephStatus,
   '/nodes': listNodes,
   '/nodes/{node}/version': getVersion,
-  '/nodes/{node}/status': nodeStatus,
-  '/nodes/{node}/storage': nodeStorage,
+  '/nodes/{node}/status': getNodeStatus,
+  '/nodes/{node}/storage': listStorageStatuses,
   '/nodes/{node}/network': listInterfaces,
   '/nodes/{node}/ceph/mon': listCephMonitors,
-  '/nodes/{node}/ceph/osd': cephOsdTree,
+  '/nodes/{node}/ceph/osd': getCephOsdTree,
   '/nodes/{node}/ceph/pool': listCephPools,
   '/cluster/mapping/pci': listPciMappings,
-  '/nodes/{node}/storage/{storage}/status': storageStatus,
-  '/nodes/{node}/storage/{storage}/rrddata': storageHistory,
+  '/nodes/{node}/storage/{storage}/status': getStorageStatus,
+  '/nodes/{node}/storage/{storage}/rrddata': getStorageRrdData,
   '/nodes/{node}/qemu': listNodeGuests('qemu'),
   '/nodes/{node}/lxc': listNodeGuests('lxc'),
-  '/nodes/{node}/qemu/{vmid}/config': guestConfig('qemu'),
-  '/nodes/{node}/lxc/{vmid}/config': guestConfig('lxc'),
-  '/nodes/{node}/qemu/{vmid}/status/current': guestStatus('qemu'),
-  '/nodes/{node}/lxc/{vmid}/status/current': guestStatus('lxc'),
-  '/nodes/{node}/qemu/{vmid}/rrddata': guestHistory('qemu'),
-  '/nodes/{node}/lxc/{vmid}/rrddata': guestHistory('lxc'),
-  '/nodes/{node}/qemu/{vmid}/agent/network-get-interfaces': agentInterfaces,
-  '/nodes/{node}/qemu/{vmid}/agent/get-osinfo': agentOsInfo,
-  '/nodes/{node}/qemu/{vmid}/agent/file-read': agentFileRead,
-  '/nodes/{node}/qemu/{vmid}/agent/exec-status': agentExecStatus,
-  '/nodes/{node}/qemu/{vmid}/pending': pendingConfig,
-  '/nodes/{node}/lxc/{vmid}/interfaces': containerInterfaces,
-  '/nodes/{node}/qemu/{vmid}/migrate': migrationCheck('qemu'),
-  '/nodes/{node}/lxc/{vmid}/migrate': migrationCheck('lxc'),
+  '/nodes/{node}/qemu/{vmid}/config': guestConfigHandler('qemu'),
+  '/nodes/{node}/lxc/{vmid}/config': guestConfigHandler('lxc'),
+  '/nodes/{node}/qemu/{vmid}/status/current': guestStatusHandler('qemu'),
+  '/nodes/{node}/lxc/{vmid}/status/current': guestStatusHandler('lxc'),
+  '/nodes/{node}/qemu/{vmid}/rrddata': guestRrdDataHandler('qemu'),
+  '/nodes/{node}/lxc/{vmid}/rrddata': guestRrdDataHandler('lxc'),
+  '/nodes/{node}/qemu/{vmid}/agent/network-get-interfaces': listAgentInterfaces,
+  '/nodes/{node}/qemu/{vmid}/agent/get-osinfo': getAgentOsInfo,
+  '/nodes/{node}/qemu/{vmid}/agent/file-read': readAgentFile,
+  '/nodes/{node}/qemu/{vmid}/agent/exec-status': getAgentExecStatus,
+  '/nodes/{node}/qemu/{vmid}/pending': getPendingVmConfig,
+  '/nodes/{node}/lxc/{vmid}/interfaces': listContainerInterfaces,
+  '/nodes/{node}/qemu/{vmid}/migrate': migrationCheckHandler('qemu'),
+  '/nodes/{node}/lxc/{vmid}/migrate': migrationCheckHandler('lxc'),
   '/nodes/{node}/qemu/{vmid}/snapshot': listSnapshots('qemu'),
   '/nodes/{node}/lxc/{vmid}/snapshot': listSnapshots('lxc'),
-  '/nodes/{node}/storage/{storage}/content': storageContent,
-  '/nodes/{node}/tasks': nodeTasks,
-  '/nodes/{node}/tasks/{upid}/status': taskStatus,
-  '/nodes/{node}/tasks/{upid}/log': taskLog,
+  '/nodes/{node}/storage/{storage}/content': listStorageContent,
+  '/nodes/{node}/tasks': listNodeTasks,
+  '/nodes/{node}/tasks/{upid}/status': getTaskStatus,
+  '/nodes/{node}/tasks/{upid}/log': getTaskLog,
   '/nodes/{node}/journal': getJournal,
-  '/nodes/{node}/rrddata': nodeHistory,
+  '/nodes/{node}/rrddata': getNodeRrdData,
   '/nodes/{node}/services': listServices,
   '/nodes/{node}/disks/list': listDisks,
   '/nodes/{node}/disks/smart': getSmart,
@@ -111,11 +136,11 @@ const GET_ROUTES: Readonly<Record<string, RouteHandler>> = {
   '/nodes/{node}/apt/update': listPendingUpdates,
   '/nodes/{node}/apt/versions': listPackageVersions,
   '/nodes/{node}/certificates/info': listCertificates,
-  '/nodes/{node}/replication': nodeReplication,
+  '/nodes/{node}/replication': listNodeReplications,
   replicateNow: scheduleReplicationNow,
   '/nodes/{node}/subscription': getSubscription,
   '/nodes/{node}/time': getNodeTime,
-  '/nodes/{node}/config': nodeConfig,
+  '/nodes/{node}/config': getNodeConfig,
   '/nodes/{node}/ceph/status': getCephStatus,
 }
 
@@ -133,10 +158,10 @@ const POST_ROUTES: Readonly<Record<string, RouteHandler>> = {
   '/nodes/{node}/lxc/{vmid}/migrate': migrateGuest('lxc'),
   '/nodes/{node}/qemu/{vmid}/status/reset': resetVm,
   '/nodes/{node}/qemu/{vmid}/status/resume': resumeVm,
-  '/nodes/{node}/qemu/{vmid}/agent/ping': agentPing,
-  '/nodes/{node}/qemu/{vmid}/agent/exec': agentExec,
-  '/nodes/{node}/stopall': bulkGuestAction('stopall'),
-  '/nodes/{node}/startall': bulkGuestAction('startall'),
+  '/nodes/{node}/qemu/{vmid}/agent/ping': pingAgent,
+  '/nodes/{node}/qemu/{vmid}/agent/exec': execAgentCommand,
+  '/nodes/{node}/stopall': bulkGuestActionHandler('stopall'),
+  '/nodes/{node}/startall': bulkGuestActionHandler('startall'),
   '/nodes/{node}/qemu/{vmid}/snapshot': takeSnapshot('qemu'),
   '/nodes/{node}/lxc/{vmid}/snapshot': takeSnapshot('lxc'),
   '/nodes/{node}/qemu/{vmid}/snapshot/{snapname}/rollback': rollBackSnapshot('qemu'),
@@ -146,7 +171,7 @@ const POST_ROUTES: Readonly<Record<string, RouteHandler>> = {
 }
 
 const PUT_ROUTES: Readonly<Record<string, RouteHandler>> = {
-  '/nodes/{node}/qemu/{vmid}/config': setConfig,
+  '/nodes/{node}/qemu/{vmid}/config': setVmConfig,
   '/cluster/ceph/flags/{flag}': setCephFlag,
   '/cluster/ha/resources/{sid}': setHaResource,
 }
@@ -161,31 +186,31 @@ export type Route = {
   readonly method: ApiMethodSchema
   readonly answer: RouteHandler
   /** The parameters that were extracted from the path. */
-  readonly inPath: Readonly<Record<string, string>>
+  readonly pathParameters: Readonly<Record<string, string>>
 }
 
 /**
  * Returns the route that matches a request, with its path parameters. The `/access/...` routes are handled elsewhere.
  */
 export function findRoute(verb: string | undefined, path: string): Route | undefined {
-  const answers = { GET: GET_ROUTES, POST: POST_ROUTES, PUT: PUT_ROUTES, DELETE: DELETE_ROUTES }[verb ?? ''] ?? {}
+  const handlers = { GET: GET_ROUTES, POST: POST_ROUTES, PUT: PUT_ROUTES, DELETE: DELETE_ROUTES }[verb ?? ''] ?? {}
   const parts = path.split('/')
-  for (const [template, answer] of Object.entries(answers)) {
-    const inPath = matchPathTemplate(template.split('/'), parts)
+  for (const [template, answer] of Object.entries(handlers)) {
+    const pathParameters = matchPathTemplate(template.split('/'), parts)
     const method = API_SCHEMA[template]?.[verb ?? '']
-    if (inPath !== undefined && method !== undefined) return { path: template, method, answer, inPath }
+    if (pathParameters !== undefined && method !== undefined) return { path: template, method, answer, pathParameters }
   }
   return undefined
 }
 
 function matchPathTemplate(template: readonly string[], parts: readonly string[]): Record<string, string> | undefined {
   if (template.length !== parts.length) return undefined
-  const found: Record<string, string> = {}
+  const parameters: Record<string, string> = {}
   for (const [index, part] of template.entries()) {
-    const given = parts[index] ?? ''
+    const segment = parts[index] ?? ''
     const name = /^\{(\w+)\}$/.exec(part)?.[1]
-    if (name !== undefined && given !== '') found[name] = given
-    else if (part !== given) return undefined
+    if (name !== undefined && segment !== '') parameters[name] = segment
+    else if (part !== segment) return undefined
   }
-  return found
+  return parameters
 }

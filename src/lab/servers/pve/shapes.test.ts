@@ -1,6 +1,6 @@
 import { existsSync, readFileSync } from 'node:fs'
 import { afterAll, beforeAll, expect, test } from 'vitest'
-import { claimNetwork, FREE_PORTS } from '../../testing/network.ts'
+import { FREE_PORTS, reserveSubnet } from '../../testing/network.ts'
 import { homeLabWithCluster } from '../../world/index.ts'
 import { type Lab, startLab } from '../index.ts'
 import { requestNodeApi } from './test-client.ts'
@@ -16,7 +16,7 @@ beforeAll(async () => {
   const guests = cluster!.guests!.filter(({ vmid }) => vmid !== 900)
   lab = await startLab({
     spec: { ...spec, clusters: [{ ...cluster!, nodes, guests, backupJobs: [] }] },
-    network: await claimNetwork(),
+    network: await reserveSubnet(),
     ports: FREE_PORTS,
   })
 })
@@ -71,7 +71,7 @@ test.each(ANSWERS)('%s has every field of the recorded response, with the same t
   expect(differences('', recorded, heard.json, name)).toEqual([])
   const headers = new URL(`${name}.headers`, RECORDED)
   if (existsSync(headers)) {
-    expect(`HTTP/1.1 ${heard.status} ${heard.phrase}`).toBe(readFileSync(headers, 'utf8').split(/\r?\n/)[0])
+    expect(`HTTP/1.1 ${heard.status} ${heard.reasonPhrase}`).toBe(readFileSync(headers, 'utf8').split(/\r?\n/)[0])
   }
 })
 

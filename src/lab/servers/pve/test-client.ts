@@ -7,7 +7,7 @@ import { LAB_API_TOKEN } from './options.ts'
 
 export type ApiResponse = {
   readonly status: number
-  readonly phrase: string
+  readonly reasonPhrase: string
   readonly headers: IncomingHttpHeaders
   readonly body: string
   /** The parsed body, or undefined if it is not JSON. */
@@ -27,14 +27,14 @@ export function requestNodeApi(
   lab: Lab,
   node: string,
   path: string,
-  asking: ApiRequestOptions = {},
+  options: ApiRequestOptions = {},
 ): Promise<ApiResponse> {
   const host = lab.state().hosts.find(({ name }) => name === node)
   if (host === undefined) throw new RangeError(`the lab has no host ${node}`)
-  const { method = 'GET', form, headers = TOKEN_HEADERS } = asking
+  const { method = 'GET', form, headers = TOKEN_HEADERS } = options
   const body = form === undefined ? undefined : new URLSearchParams(form).toString()
   return new Promise((resolve, reject) => {
-    const call = request(
+    const clientRequest = request(
       {
         host: host.address,
         port: host.httpsPort,
@@ -54,13 +54,13 @@ export function requestNodeApi(
           const text = (response.headers['content-encoding'] === 'gzip' ? gunzipSync(raw) : raw).toString('utf8')
           const json = tryParseJson(text)
           const data = typeof json === 'object' && json !== null && 'data' in json ? json.data : undefined
-          const { statusCode: status = 0, statusMessage: phrase = '' } = response
-          resolve({ status, phrase, headers: response.headers, body: text, json, data })
+          const { statusCode: status = 0, statusMessage: reasonPhrase = '' } = response
+          resolve({ status, reasonPhrase, headers: response.headers, body: text, json, data })
         })
       },
     )
-    call.on('error', reject)
-    call.end(body)
+    clientRequest.on('error', reject)
+    clientRequest.end(body)
   })
 }
 

@@ -21,7 +21,7 @@ export class HomeAssistantServer extends HttpSwitchServer {
   integration: 'polling' | 'push' = 'polling'
   /** The entity domain. Some Home Assistant integrations expose a smart plug as a light. */
   domain: 'switch' | 'light' = 'switch'
-  isAssumed = false
+  hasAssumedState = false
   isAdministrator = true
   protected override readonly isHub = true
   readonly #entities = new Map<string, Entity>()
@@ -91,7 +91,7 @@ export class HomeAssistantServer extends HttpSwitchServer {
     this.switchRelay(outlet, on)
     // Many integrations optimistically show the requested state until their next poll.
     if (this.integration === 'polling')
-      this.#setEntityState(this.#switchEntityId(outlet.index), on ? 'on' : 'off', this.#attributes(outlet))
+      this.#setEntityState(this.#switchEntityId(outlet.index), on ? 'on' : 'off', this.#switchAttributes(outlet))
     return { body: [] }
   }
 
@@ -104,35 +104,35 @@ export class HomeAssistantServer extends HttpSwitchServer {
 
   #refreshEntities(): void {
     this.#refreshCount += 1
-    const known = (state: string) => (this.isDeviceReachable ? state : 'unavailable')
+    const orUnavailable = (state: string) => (this.isDeviceReachable ? state : 'unavailable')
     for (const outlet of this.site.strip.outlets) {
       // Add some jitter, because real loads are never constant.
       const watts = outlet.watts === 0 ? 0 : outlet.watts + (this.#refreshCount % 7) / 20
       this.#setEntityState(
         this.#switchEntityId(outlet.index),
-        known(outlet.on ? 'on' : 'off'),
-        this.#attributes(outlet),
+        orUnavailable(outlet.on ? 'on' : 'off'),
+        this.#switchAttributes(outlet),
       )
-      this.#setEntityState(powerSensorId(outlet.index), known(watts.toFixed(2)), {
+      this.#setEntityState(powerSensorId(outlet.index), orUnavailable(watts.toFixed(2)), {
         unit_of_measurement: 'W',
         device_class: 'power',
       })
     }
   }
 
-  #attributes({ alias }: Outlet): object {
-    return { friendly_name: alias, ...(this.isAssumed && { assumed_state: true }) }
+  #switchAttributes({ alias }: Outlet): object {
+    return { friendly_name: alias, ...(this.hasAssumedState && { assumed_state: true }) }
   }
 
   #setEntityState(entity_id: string, state: string, attributes: object): void {
-    const before = this.#entities.get(entity_id)
+    const previous = this.#entities.get(entity_id)
     this.#writeCount += 1
     const now = new Date(this.site.world.nowMs + this.#writeCount).toISOString()
     this.#entities.set(entity_id, {
       entity_id,
       state,
       attributes,
-      last_changed: before?.state === state ? before.last_changed : now,
+      last_changed: previous?.state === state ? previous.last_changed : now,
     })
   }
 }

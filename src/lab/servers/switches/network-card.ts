@@ -1,14 +1,14 @@
 import { createSocket, type Socket } from 'node:dgram'
 import { once } from 'node:events'
-import { act, findHost, type World } from '../../world/index.ts'
+import { applyLabAction, findHost, type World } from '../../world/index.ts'
 
 /** Emulates a host's network card. A magic packet for its MAC address starts the host, but only from standby. */
 export async function openNetworkCard(world: World, host: string, mac: string, address: string): Promise<Socket> {
-  const magic = Buffer.from('ff'.repeat(6) + mac.replaceAll(':', '').repeat(16), 'hex')
+  const magicPacket = Buffer.from('ff'.repeat(6) + mac.replaceAll(':', '').repeat(16), 'hex')
   const socket = createSocket('udp4').bind(0, address)
   socket.on('message', (datagram) => {
-    if (datagram.includes(magic) && findHost(world, host)?.state === 'standby')
-      act(world, { kind: 'press-power-button', host })
+    if (datagram.includes(magicPacket) && findHost(world, host)?.state === 'standby')
+      applyLabAction(world, { kind: 'press-power-button', host })
   })
   await once(socket, 'listening')
   return socket

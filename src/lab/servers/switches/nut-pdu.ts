@@ -1,7 +1,7 @@
 import type { Socket } from 'node:net'
 import { createInterface } from 'node:readline'
 import { armTimer, clearTimers, type Outlet } from '../../world/index.ts'
-import { quoteNutValue, splitNutLine } from '../upsd/words.ts'
+import { quoteNutValue, splitNutLine } from '../upsd/tokenizer.ts'
 import { SwitchServer } from './switch-server.ts'
 
 const PDU_NAME = 'pdu'
@@ -28,9 +28,9 @@ export class NutPduServer extends SwitchServer {
     const session: Session = {}
     const lines = createInterface({ input: socket }).on('error', () => {})
     lines.on('line', (line) => {
-      const answer = this.exchange(() => this.#handleCommand(splitNutLine(line) ?? [], session))
-      if (answer === undefined) socket.destroy()
-      else socket.write(`${answer}\n`)
+      const reply = this.exchange(() => this.#handleCommand(splitNutLine(line) ?? [], session))
+      if (reply === undefined) socket.destroy()
+      else socket.write(`${reply}\n`)
     })
   }
 
@@ -45,30 +45,30 @@ export class NutPduServer extends SwitchServer {
     if (first !== PDU_NAME) return 'ERR UNKNOWN-UPS'
     if (session.USERNAME !== this.login?.username || session.PASSWORD !== this.login.password)
       return 'ERR ACCESS-DENIED'
-    return verb === 'LOGIN' ? 'OK' : this.#instantCommand(rest)
+    return verb === 'LOGIN' ? 'OK' : this.#handleInstantCommand(rest)
   }
 
   get #isStale(): boolean {
     return !this.isBetweenPolls && !this.isDeviceReachable
   }
 
-  #handleList(what: string | undefined, name: string | undefined): string {
-    const listed = (head: string, rows: string[]) =>
-      [`BEGIN LIST ${head}`, ...rows.map((row) => `${head} ${row}`), `END LIST ${head}`].join('\n')
-    if (what === 'UPS') return listed('UPS', [`${PDU_NAME} "Rack PDU"`])
+  #handleList(subcommand: string | undefined, name: string | undefined): string {
+    const formatList = (header: string, rows: string[]) =>
+      [`BEGIN LIST ${header}`, ...rows.map((row) => `${header} ${row}`), `END LIST ${header}`].join('\n')
+    if (subcommand === 'UPS') return formatList('UPS', [`${PDU_NAME} "Rack PDU"`])
     if (name !== PDU_NAME) return 'ERR UNKNOWN-UPS'
     if (this.#isStale) return 'ERR DATA-STALE'
-    if (what === 'CMD') return listed(`CMD ${PDU_NAME}`, this.commands())
-    if (what !== 'VAR') return 'ERR INVALID-ARGUMENT'
+    if (subcommand === 'CMD') return formatList(`CMD ${PDU_NAME}`, this.commands())
+    if (subcommand !== 'VAR') return 'ERR INVALID-ARGUMENT'
     if (!this.isBetweenPolls) this.#variables = this.poll()
-    return listed(
+    return formatList(
       `VAR ${PDU_NAME}`,
       this.#variables.map(([key, value]) => `${key} ${quoteNutValue(value)}`),
     )
   }
 
   /** Handles INSTCMD. An OK means only that the command was passed to the driver. */
-  #instantCommand([command = '', argument]: string[]): string {
+  #handleInstantCommand([command = '', argument]: string[]): string {
     if (this.#isStale) return 'ERR DATA-STALE'
     if (!this.commands().includes(command)) return 'ERR CMD-NOT-SUPPORTED'
     if (this.isDeviceReachable) this.executeCommand(command, argument)
@@ -79,8 +79,10 @@ export class NutPduServer extends SwitchServer {
   // serve as the driver for a real upsd.
 
   commands(): string[] {
-    const own = this.site.strip.outlets.map(({ index }) => `outlet.${index + 1}`)
-    return ['outlet', ...own].flatMap((outlet) => ['off', 'on', 'on.delay'].map((what) => `${outlet}.load.${what}`))
+    const outletNames = this.site.strip.outlets.map(({ index }) => `outlet.${index + 1}`)
+    return ['outlet', ...outletNames].flatMap((outlet) =>
+      ['off', 'on', 'on.delay'].map((subcommand) => `${outlet}.load.${subcommand}`),
+    )
   }
 
   poll(): [string, string][] {
@@ -97,10 +99,10 @@ export class NutPduServer extends SwitchServer {
   }
 
   executeCommand(command: string, argument: string | undefined): void {
-    const [, number, what] = /^outlet(?:\.(\d+))?\.load\.(.+)$/.exec(command) ?? []
+    const [, number, subcommand] = /^outlet(?:\.(\d+))?\.load\.(.+)$/.exec(command) ?? []
     for (const outlet of this.site.strip.outlets) {
       if (number !== undefined && Number(number) !== outlet.index + 1) continue
-      if (what !== 'on.delay') this.switchRelay(outlet, what === 'on')
+      if (subcommand !== 'on.delay') this.switchRelay(outlet, subcommand === 'on')
       else this.#scheduleDelayedOn(outlet, Number(argument))
     }
   }

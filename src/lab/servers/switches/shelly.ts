@@ -69,7 +69,7 @@ export class ShellyGen1Server extends ShellyServer {
     return {
       body: {
         mac,
-        relays: outlets.map((one) => ({ ...relayStatus(one), overpower: this.error === 'overpower' })),
+        relays: outlets.map((outlet) => ({ ...toRelayStatus(outlet), overpower: this.error === 'overpower' })),
         meters,
         overtemperature: this.error === 'overtemp',
       },
@@ -82,11 +82,11 @@ export class ShellyGen1Server extends ShellyServer {
     const turn = searchParams.get('turn')
     if (turn !== null && turn !== 'on' && turn !== 'off') return { status: 400, body: 'Bad turn!' }
     if (turn !== null) this.set(outlet, turn === 'on', Number(searchParams.get('timer')) || undefined)
-    return { body: relayStatus(outlet) }
+    return { body: toRelayStatus(outlet) }
   }
 }
 
-function relayStatus(outlet: Outlet): object {
+function toRelayStatus(outlet: Outlet): object {
   const seconds = timerSeconds(outlet)
   return { ison: outlet.on, has_timer: seconds !== undefined, timer_duration: seconds ?? 0, source: 'http' }
 }
@@ -115,16 +115,16 @@ export class ShellyGen2Server extends ShellyServer {
   }
 
   #handleRpc(method: unknown, params: Record<string, unknown>): object {
-    const each = (describe: (outlet: Outlet) => object) =>
+    const mapSwitches = (describe: (outlet: Outlet) => object) =>
       Object.fromEntries(
-        this.site.strip.outlets.map((one) => [`switch:${one.index}`, { id: one.index, ...describe(one) }]),
+        this.site.strip.outlets.map((outlet) => [`switch:${outlet.index}`, { id: outlet.index, ...describe(outlet) }]),
       )
     switch (method) {
       case 'Shelly.GetConfig':
         return {
           result: {
             sys: { device: { name: null } },
-            ...each(({ alias }) => ({
+            ...mapSwitches(({ alias }) => ({
               name: alias || null,
               initial_state: this.initialState ?? 'restore_last',
               auto_off: this.autoOffSeconds !== undefined,
@@ -132,10 +132,10 @@ export class ShellyGen2Server extends ShellyServer {
           },
         }
       case 'Shelly.GetStatus': {
-        const switches = each((one) => ({
-          output: one.on,
-          apower: one.watts,
-          timer_duration: timerSeconds(one),
+        const switches = mapSwitches((outlet) => ({
+          output: outlet.on,
+          apower: outlet.watts,
+          timer_duration: timerSeconds(outlet),
           errors: this.error && [this.error],
         }))
         return { result: { 'input:0': { id: 0, state: false }, sys: { mac: this.mac }, ...switches } }
@@ -147,14 +147,17 @@ export class ShellyGen2Server extends ShellyServer {
     }
   }
 
-  #handleSwitchSet({ id, on, toggle_after: after }: Record<string, unknown>): object {
+  #handleSwitchSet({ id, on, toggle_after: toggleAfterSeconds }: Record<string, unknown>): object {
     const outlet = typeof id === 'number' ? this.site.strip.outlets[id] : undefined
     if (outlet === undefined) return { error: { code: -105, message: `Argument 'id', value ${id} not found!` } }
-    if (typeof on !== 'boolean' || (after !== undefined && (typeof after !== 'number' || after <= 0))) {
+    if (
+      typeof on !== 'boolean' ||
+      (toggleAfterSeconds !== undefined && (typeof toggleAfterSeconds !== 'number' || toggleAfterSeconds <= 0))
+    ) {
       return { error: { code: -103, message: 'Invalid argument!' } }
     }
     const was_on = outlet.on
-    this.set(outlet, on, after)
+    this.set(outlet, on, toggleAfterSeconds)
     return { result: { was_on } }
   }
 
@@ -170,14 +173,14 @@ export class ShellyGen2Server extends ShellyServer {
   /** Verifies digest authentication. The user is always admin, and each nonce count can be used only once. */
   #isAuthorized({ method, url, headers }: SwitchRequest, { password }: Login): boolean {
     const pairs = [...(headers.authorization ?? '').matchAll(/(\w+)=(?:"([^"]*)"|([^\s,]+))/g)]
-    const given = Object.fromEntries(pairs.map(([, key, quoted, bare]) => [key, quoted ?? bare]))
-    const count = Number.parseInt(given.nc, 16)
-    const nonce = this.#nonces.find(({ value }) => String(value) === given.nonce)
+    const authParams = Object.fromEntries(pairs.map(([, key, quoted, unquoted]) => [key, quoted ?? unquoted]))
+    const count = Number.parseInt(authParams.nc, 16)
+    const nonce = this.#nonces.find(({ value }) => String(value) === authParams.nonce)
     if (nonce === undefined || this.site.world.nowMs > nonce.untilMs || !(count > nonce.count)) return false
     nonce.count = count
-    const sha = (text: string) => createHash('sha256').update(text).digest('hex')
-    const [ha1, ha2] = [sha(`admin:${this.#id}:${password}`), sha(`${method}:${url.pathname}${url.search}`)]
-    const expected = sha(`${ha1}:${nonce.value}:${given.nc}:${given.cnonce}:auth:${ha2}`)
-    return given.username === 'admin' && given.algorithm === 'SHA-256' && given.response === expected
+    const sha256 = (text: string) => createHash('sha256').update(text).digest('hex')
+    const [ha1, ha2] = [sha256(`admin:${this.#id}:${password}`), sha256(`${method}:${url.pathname}${url.search}`)]
+    const expected = sha256(`${ha1}:${nonce.value}:${authParams.nc}:${authParams.cnonce}:auth:${ha2}`)
+    return authParams.username === 'admin' && authParams.algorithm === 'SHA-256' && authParams.response === expected
   }
 }

@@ -40,8 +40,8 @@ export abstract class SwitchServer {
   #scheduledFault: SwitchFault | undefined
   #dropsResponse = false
 
-  constructor(site: SwitchEnvironment, login?: Login) {
-    this.site = site
+  constructor(environment: SwitchEnvironment, login?: Login) {
+    this.site = environment
     this.login = login
   }
 
@@ -72,8 +72,8 @@ export abstract class SwitchServer {
     return this.#listener.port
   }
 
-  plan(mishap: SwitchFault): void {
-    this.#scheduledFault = mishap
+  plan(fault: SwitchFault): void {
+    this.#scheduledFault = fault
   }
 
   follow(): Promise<void> {
@@ -86,7 +86,7 @@ export abstract class SwitchServer {
 
   #listenerMode(): ListenerMode {
     if (this.isHubDown) return 'closed'
-    return (this.isHub ? !this.site.world.watcherIsolated : this.isDeviceReachable) ? 'answering' : 'silent'
+    return (this.isHub ? !this.site.world.isWatchdogIsolated : this.isDeviceReachable) ? 'answering' : 'silent'
   }
 
   protected get isDeviceReachable(): boolean {
@@ -96,13 +96,13 @@ export abstract class SwitchServer {
   /** Switches a relay, subject to any scheduled fault. Returns whether the relay is now in the requested state. */
   protected switchRelay(outlet: Outlet, on: boolean): boolean {
     const { world } = this.site
-    const mishap = this.#scheduledFault
-    this.#scheduledFault = mishap !== undefined && mishap.count > 1 ? { ...mishap, count: mishap.count - 1 } : undefined
-    this.#dropsResponse = mishap?.kind === 'lose-answer'
+    const fault = this.#scheduledFault
+    this.#scheduledFault = fault !== undefined && fault.count > 1 ? { ...fault, count: fault.count - 1 } : undefined
+    this.#dropsResponse = fault?.kind === 'lose-answer'
     sendRelayCommand(world, outlet, on, {
-      applies: mishap?.kind !== 'ack-without-applying',
-      landsAtMs: mishap?.kind === 'late-command' ? world.nowMs + mishap.delayMs : undefined,
-      landsAgainAtMs: mishap?.kind === 'repeat-command' ? world.nowMs + mishap.delayMs : undefined,
+      applies: fault?.kind !== 'ack-without-applying',
+      appliesAtMs: fault?.kind === 'late-command' ? world.nowMs + fault.delayMs : undefined,
+      repeatsAtMs: fault?.kind === 'repeat-command' ? world.nowMs + fault.delayMs : undefined,
     })
     return outlet.on === on
   }
@@ -111,13 +111,13 @@ export abstract class SwitchServer {
    * Runs one request against the simulated world. Returns undefined if the response is lost, in which case the caller
    * should close the connection.
    */
-  protected exchange<Answer>(work: () => Answer): Answer | undefined {
+  protected exchange<Answer>(handler: () => Answer): Answer | undefined {
     this.site.catchUp()
     if (!this.#listener.isResponding()) return undefined
     this.#dropsResponse = false
-    const answer = work()
+    const reply = handler()
     this.site.changed()
-    return this.#dropsResponse ? undefined : answer
+    return this.#dropsResponse ? undefined : reply
   }
 }
 
@@ -143,8 +143,8 @@ export abstract class HttpSwitchServer extends SwitchServer {
   protected abstract answer(request: SwitchRequest): SwitchResponse
 
   protected serve(socket: Socket): void {
-    const secured = () => new TLSSocket(socket, { isServer: true, cert: LAB_CERTIFICATE, key: LAB_KEY })
-    this.#http.emit('connection', this.hasTls ? secured() : socket)
+    const createTlsSocket = () => new TLSSocket(socket, { isServer: true, cert: LAB_CERTIFICATE, key: LAB_KEY })
+    this.#http.emit('connection', this.hasTls ? createTlsSocket() : socket)
   }
 
   async #respond(request: IncomingMessage, response: ServerResponse): Promise<void> {
@@ -152,13 +152,13 @@ export abstract class HttpSwitchServer extends SwitchServer {
     const url = URL.parse(request.url ?? '', 'http://device')
     if (body === undefined || url === null) return void response.destroy()
     const { method = 'GET', headers } = request
-    const answer = this.exchange(() => this.answer({ method, url, headers, body }))
-    if (answer === undefined) return void response.destroy()
-    const isText = typeof answer.body === 'string'
-    response.writeHead(answer.status ?? 200, {
+    const reply = this.exchange(() => this.answer({ method, url, headers, body }))
+    if (reply === undefined) return void response.destroy()
+    const isText = typeof reply.body === 'string'
+    response.writeHead(reply.status ?? 200, {
       'content-type': isText ? 'text/plain' : 'application/json',
-      ...answer.headers,
+      ...reply.headers,
     })
-    response.end(isText ? answer.body : JSON.stringify(answer.body))
+    response.end(isText ? reply.body : JSON.stringify(reply.body))
   }
 }

@@ -7,7 +7,7 @@ export class TasmotaServer extends HttpSwitchServer {
    * Whether to emulate old firmware, which has no `TimedPower`, reports its relays as a number, and rejects a login
    * with HTTP 200.
    */
-  isOld = false
+  hasOldFirmware = false
   /** Whether all relays share one meter, as they do on most strips. */
   sharesMeter = false
   stateText = { on: 'ON', off: 'OFF' }
@@ -36,7 +36,7 @@ export class TasmotaServer extends HttpSwitchServer {
     if (headers.referer?.indexOf(this.address) !== 'http://'.length) return { body: '' }
     const { user, password, cmnd = '' } = Object.fromEntries(url.searchParams)
     if (this.login !== undefined && (user !== 'admin' || password !== this.login.password)) {
-      return { status: this.isOld ? 200 : 401, body: { WARNING: 'Need user=<username>&password=<password>' } }
+      return { status: this.hasOldFirmware ? 200 : 401, body: { WARNING: 'Need user=<username>&password=<password>' } }
     }
     return { body: this.#handleCommand(cmnd.toLowerCase()) }
   }
@@ -47,8 +47,8 @@ export class TasmotaServer extends HttpSwitchServer {
     if (text === 'pulsetime')
       return { PulseTime: { Set: Array(32).fill(this.pulseTime), Remaining: Array(32).fill(0) } }
     const [, timed, index, payload] = /^(timed)?power(\d*)(?: (.+))?$/.exec(text) ?? []
-    if (index === undefined || (timed !== undefined && this.isOld)) return { Command: 'Unknown' }
-    const outlets = this.site.strip.outlets.filter((one) => index === '0' || one.index + 1 === Number(index || 1))
+    if (index === undefined || (timed !== undefined && this.hasOldFirmware)) return { Command: 'Unknown' }
+    const outlets = this.site.strip.outlets.filter((item) => index === '0' || item.index + 1 === Number(index || 1))
     if (outlets.length === 0) return { Command: 'Error' }
     for (const outlet of outlets) {
       if (this.powerOnState === 4 || (this.powerLock >> outlet.index) & 1) continue
@@ -75,24 +75,24 @@ export class TasmotaServer extends HttpSwitchServer {
 
   #status(): object {
     const { outlets, deviceId } = this.site.strip
-    const bits = outlets.reduce((higher, { on }) => `${Number(on)}${higher}`, '')
-    const watts = outlets.map((one) => Math.round(one.watts))
+    const bits = outlets.reduce((lowerBits, { on }) => `${Number(on)}${lowerBits}`, '')
+    const watts = outlets.map((item) => Math.round(item.watts))
     const hasOneMeter = this.sharesMeter || outlets.length === 1
     return {
       Status: {
         Module: 0,
         FriendlyName: outlets.map(({ alias }) => alias),
-        Power: this.isOld ? Number(`0b${bits}`) : bits,
-        PowerLock: this.isOld ? undefined : this.powerLock.toString(2).padStart(outlets.length, '0'),
+        Power: this.hasOldFirmware ? Number(`0b${bits}`) : bits,
+        PowerLock: this.hasOldFirmware ? undefined : this.powerLock.toString(2).padStart(outlets.length, '0'),
         PowerOnState: this.powerOnState,
         SaveState: 1,
       },
-      StatusFWR: { Version: this.isOld ? '8.1.0(tasmota)' : '14.2.0(release-tasmota)' },
+      StatusFWR: { Version: this.hasOldFirmware ? '8.1.0(tasmota)' : '14.2.0(release-tasmota)' },
       StatusNET: { IPAddress: this.address, Mac: deviceId.slice(-12).match(/../g)?.join(':') },
-      StatusSNS: { ENERGY: { Power: hasOneMeter ? watts.reduce((sum, one) => sum + one) : watts } },
+      StatusSNS: { ENERGY: { Power: hasOneMeter ? watts.reduce((sum, item) => sum + item) : watts } },
       StatusSTS: { UptimeSec: Math.floor(this.site.world.nowMs / 1000), ...this.#relayStates(outlets) },
     }
   }
 }
 
-const isOnPayload = (word: string) => word === '1' || word === 'on'
+const isOnPayload = (payload: string) => payload === '1' || payload === 'on'

@@ -1,6 +1,6 @@
-import { act, UPS_COMMANDS, type Ups, type UpsCommand, type World } from '../../world/index.ts'
-import { nutVariables } from './variables.ts'
-import { quoteNutValue, splitNutLine } from './words.ts'
+import { applyLabAction, UPS_COMMANDS, type Ups, type UpsCommand, type World } from '../../world/index.ts'
+import { quoteNutValue, splitNutLine } from './tokenizer.ts'
+import { buildNutVariables } from './variables.ts'
 
 /** The only user of the lab's upsd, which has all permissions. */
 export const LAB_UPSD_USER = { username: 'lab', password: 'lab-only' }
@@ -28,15 +28,15 @@ export class UpsdSession {
   #isTracking = false
   #lastTrackingId = 0
 
-  constructor(site: UpsdEnvironment) {
-    this.#environment = site
+  constructor(environment: UpsdEnvironment) {
+    this.#environment = environment
   }
 
   answer(line: string): UpsdResponse {
     this.#environment.catchUp()
-    const words = splitNutLine(line)
-    if (words === undefined) return { lines: ['ERR UNKNOWN-COMMAND'] }
-    const [verb = '', ...rest] = words
+    const args = splitNutLine(line)
+    if (args === undefined) return { lines: ['ERR UNKNOWN-COMMAND'] }
+    const [verb = '', ...rest] = args
     if (verb === 'LOGOUT') return { lines: ['OK Goodbye'], close: true }
     return { lines: this.#dispatch(verb.toUpperCase(), rest) }
   }
@@ -46,29 +46,29 @@ export class UpsdSession {
     this.#loggedInUps = undefined
   }
 
-  #dispatch(verb: string, words: readonly string[]): readonly string[] {
+  #dispatch(verb: string, args: readonly string[]): readonly string[] {
     switch (verb) {
       case 'USERNAME':
-        return this.#setCredential(words, 'username')
+        return this.#setCredential(args, 'username')
       case 'PASSWORD':
-        return this.#setCredential(words, 'password')
+        return this.#setCredential(args, 'password')
       case 'LIST':
-        return this.#handleList(words)
+        return this.#handleList(args)
       case 'GET':
-        return [this.#handleGet(words)]
+        return [this.#handleGet(args)]
       case 'LOGIN':
-        return [this.#logIn(words)]
+        return [this.#logIn(args)]
       case 'PRIMARY':
       case 'MASTER':
         return [
-          this.#withUpsAndCredentials(words[0], () => (this.#isAuthenticated() ? `OK ${verb}-GRANTED` : ACCESS_DENIED)),
+          this.#withUpsAndCredentials(args[0], () => (this.#isAuthenticated() ? `OK ${verb}-GRANTED` : ACCESS_DENIED)),
         ]
       case 'FSD':
-        return [this.#withUpsAndCredentials(words[0], (ups) => this.#forceShutdown(ups))]
+        return [this.#withUpsAndCredentials(args[0], (ups) => this.#forceShutdown(ups))]
       case 'INSTCMD':
-        return [this.#withUpsAndCredentials(words[0], (ups) => this.#handleInstantCommand(ups, words[1]))]
+        return [this.#withUpsAndCredentials(args[0], (ups) => this.#handleInstantCommand(ups, args[1]))]
       case 'SET':
-        return [this.#handleSet(words)]
+        return [this.#handleSet(args)]
       case 'STARTTLS':
         return ['ERR FEATURE-NOT-CONFIGURED']
       case 'VER':
@@ -84,13 +84,13 @@ export class UpsdSession {
   }
 
   /** Stores the username or password. upsd does not verify them until a command requires authentication. */
-  #setCredential([word]: readonly string[], what: 'username' | 'password'): readonly string[] {
-    if (word === undefined) return [INVALID_ARGUMENT]
-    if ((what === 'username' ? this.#username : this.#password) !== undefined) {
-      return [`ERR ALREADY-SET-${what.toUpperCase()}`]
+  #setCredential([value]: readonly string[], keyword: 'username' | 'password'): readonly string[] {
+    if (value === undefined) return [INVALID_ARGUMENT]
+    if ((keyword === 'username' ? this.#username : this.#password) !== undefined) {
+      return [`ERR ALREADY-SET-${keyword.toUpperCase()}`]
     }
-    if (what === 'username') this.#username = word
-    else this.#password = word
+    if (keyword === 'username') this.#username = value
+    else this.#password = value
     return ['OK']
   }
 
@@ -102,12 +102,12 @@ export class UpsdSession {
     return this.#environment.world.upses.find((ups) => ups.name === name)
   }
 
-  #withUpsAndCredentials(name: string | undefined, ask: (ups: Ups) => string): string {
+  #withUpsAndCredentials(name: string | undefined, handler: (ups: Ups) => string): string {
     if (name === undefined) return INVALID_ARGUMENT
     const ups = this.#findUps(name)
     if (ups === undefined) return 'ERR UNKNOWN-UPS'
     if (this.#username === undefined) return 'ERR USERNAME-REQUIRED'
-    return this.#password === undefined ? 'ERR PASSWORD-REQUIRED' : ask(ups)
+    return this.#password === undefined ? 'ERR PASSWORD-REQUIRED' : handler(ups)
   }
 
   #logIn([name]: readonly string[]): string {
@@ -115,15 +115,15 @@ export class UpsdSession {
     return this.#withUpsAndCredentials(name, (ups) => {
       if (!this.#isAuthenticated()) return ACCESS_DENIED
       this.#loggedInUps = ups.name
-      const held = this.#environment.logins.get(ups.name) ?? new Set()
-      this.#environment.logins.set(ups.name, held.add(this))
+      const sessions = this.#environment.logins.get(ups.name) ?? new Set()
+      this.#environment.logins.set(ups.name, sessions.add(this))
       return 'OK'
     })
   }
 
   #forceShutdown({ name }: Ups): string {
     if (!this.#isAuthenticated()) return ACCESS_DENIED
-    act(this.#environment.world, { kind: 'ups-fsd', ups: name })
+    applyLabAction(this.#environment.world, { kind: 'ups-fsd', ups: name })
     this.#environment.changed()
     return 'OK FSD-SET'
   }
@@ -132,41 +132,41 @@ export class UpsdSession {
     if (command === undefined) return INVALID_ARGUMENT
     if (!this.#isAuthenticated()) return ACCESS_DENIED
     if (!isUpsCommand(command)) return 'ERR CMD-NOT-SUPPORTED'
-    const done = act(this.#environment.world, { kind: 'ups-command', ups: name, command })
+    const result = applyLabAction(this.#environment.world, { kind: 'ups-command', ups: name, command })
     this.#environment.changed()
-    if (!done.ok) return 'ERR INSTCMD-FAILED'
+    if (!result.ok) return 'ERR INSTCMD-FAILED'
     if (!this.#isTracking) return 'OK'
     this.#lastTrackingId += 1
     return `OK TRACKING lab-${this.#lastTrackingId}`
   }
 
-  #handleSet([what, value]: readonly string[]): string {
-    if (what?.toUpperCase() !== 'TRACKING') return 'ERR READONLY'
+  #handleSet([keyword, value]: readonly string[]): string {
+    if (keyword?.toUpperCase() !== 'TRACKING') return 'ERR READONLY'
     if (value !== 'ON' && value !== 'OFF') return INVALID_ARGUMENT
     this.#isTracking = value === 'ON'
     return 'OK'
   }
 
-  #handleGet([what = '', name, variable]: readonly string[]): string {
-    if (what === 'TRACKING') return name === undefined ? (this.#isTracking ? 'ON' : 'OFF') : 'SUCCESS'
+  #handleGet([keyword = '', name, variable]: readonly string[]): string {
+    if (keyword === 'TRACKING') return name === undefined ? (this.#isTracking ? 'ON' : 'OFF') : 'SUCCESS'
     const ups = this.#findUps(name)
     if (name === undefined) return INVALID_ARGUMENT
     if (ups === undefined) return 'ERR UNKNOWN-UPS'
-    if (what === 'NUMLOGINS') return `NUMLOGINS ${name} ${this.#environment.logins.get(name)?.size ?? 0}`
-    if (what === 'UPSDESC') return `UPSDESC ${name} ${quoteNutValue('The UPS of the lab')}`
-    const trouble = driverErrorOf(ups)
-    if (trouble !== undefined) return trouble
-    const value = nutVariables(this.#environment.world, ups)[variable ?? '']
-    if (what === 'VAR')
+    if (keyword === 'NUMLOGINS') return `NUMLOGINS ${name} ${this.#environment.logins.get(name)?.size ?? 0}`
+    if (keyword === 'UPSDESC') return `UPSDESC ${name} ${quoteNutValue('The UPS of the lab')}`
+    const driverError = getDriverError(ups)
+    if (driverError !== undefined) return driverError
+    const value = buildNutVariables(this.#environment.world, ups)[variable ?? '']
+    if (keyword === 'VAR')
       return value === undefined ? 'ERR VAR-NOT-SUPPORTED' : `VAR ${name} ${variable} ${quoteNutValue(value)}`
-    if (what === 'TYPE') return value === undefined ? 'ERR VAR-NOT-SUPPORTED' : `TYPE ${name} ${variable} NUMBER`
+    if (keyword === 'TYPE') return value === undefined ? 'ERR VAR-NOT-SUPPORTED' : `TYPE ${name} ${variable} NUMBER`
     return INVALID_ARGUMENT
   }
 
-  #handleList([what = '', name]: readonly string[]): readonly string[] {
+  #handleList([keyword = '', name]: readonly string[]): readonly string[] {
     const { world, logins } = this.#environment
-    if (what === 'UPS') {
-      return listResponse(
+    if (keyword === 'UPS') {
+      return formatListResponse(
         'UPS',
         world.upses.map((ups) => `UPS ${ups.name} ${quoteNutValue('The UPS of the lab')}`),
       )
@@ -174,37 +174,37 @@ export class UpsdSession {
     const ups = this.#findUps(name)
     if (name === undefined) return [INVALID_ARGUMENT]
     if (ups === undefined) return ['ERR UNKNOWN-UPS']
-    if (what === 'CMD')
-      return listResponse(
+    if (keyword === 'CMD')
+      return formatListResponse(
         `CMD ${name}`,
         UPS_COMMANDS.map((command) => `CMD ${name} ${command}`),
       )
-    if (what === 'CLIENT') {
-      return listResponse(
+    if (keyword === 'CLIENT') {
+      return formatListResponse(
         `CLIENT ${name}`,
         [...(logins.get(name) ?? [])].map(() => `CLIENT ${name} 127.0.0.1`),
       )
     }
-    const trouble = driverErrorOf(ups)
-    if (trouble !== undefined) return [trouble]
-    if (what === 'RW') return listResponse(`RW ${name}`, [])
-    if (what !== 'VAR') return [INVALID_ARGUMENT]
-    const rows = Object.entries(nutVariables(world, ups)).map(
+    const driverError = getDriverError(ups)
+    if (driverError !== undefined) return [driverError]
+    if (keyword === 'RW') return formatListResponse(`RW ${name}`, [])
+    if (keyword !== 'VAR') return [INVALID_ARGUMENT]
+    const rows = Object.entries(buildNutVariables(world, ups)).map(
       ([key, value]) => `VAR ${name} ${key} ${quoteNutValue(value)}`,
     )
-    return listResponse(`VAR ${name}`, rows)
+    return formatListResponse(`VAR ${name}`, rows)
   }
 }
 
-function listResponse(what: string, rows: readonly string[]): readonly string[] {
-  return [`BEGIN LIST ${what}`, ...rows, `END LIST ${what}`]
+function formatListResponse(header: string, rows: readonly string[]): readonly string[] {
+  return [`BEGIN LIST ${header}`, ...rows, `END LIST ${header}`]
 }
 
-function driverErrorOf({ fault }: Ups): string | undefined {
+function getDriverError({ fault }: Ups): string | undefined {
   if (fault === 'stale') return 'ERR DATA-STALE'
   return fault === 'driver-gone' ? 'ERR DRIVER-NOT-CONNECTED' : undefined
 }
 
-function isUpsCommand(word: string): word is UpsCommand {
-  return (UPS_COMMANDS as readonly string[]).includes(word)
+function isUpsCommand(command: string): command is UpsCommand {
+  return (UPS_COMMANDS as readonly string[]).includes(command)
 }

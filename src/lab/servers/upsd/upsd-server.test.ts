@@ -1,10 +1,10 @@
 import { connect, type Socket } from 'node:net'
 import { afterEach, expect, test } from 'vitest'
-import { claimNetwork, FREE_PORTS } from '../../testing/network.ts'
+import { FREE_PORTS, reserveSubnet } from '../../testing/network.ts'
 import { homeLabWithUps } from '../../world/index.ts'
 import { LAB_UPSD_USER, type Lab, startLab } from '../index.ts'
 
-const NETWORK = await claimNetwork()
+const NETWORK = await reserveSubnet()
 let lab: Lab | undefined
 const sockets: Socket[] = []
 afterEach(async () => {

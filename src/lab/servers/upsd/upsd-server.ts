@@ -15,17 +15,17 @@ export class UpsdServer {
   readonly #listener: Listener
   readonly #environment: UpsdEnvironment
 
-  private constructor(listener: Listener, site: UpsdEnvironment) {
+  private constructor(listener: Listener, environment: UpsdEnvironment) {
     this.#listener = listener
-    this.#environment = site
+    this.#environment = environment
   }
 
-  static async open(address: string, port: number, parts: UpsdServerOptions): Promise<UpsdServer> {
-    const site: UpsdEnvironment = { ...parts, logins: new Map() }
+  static async open(address: string, port: number, options: UpsdServerOptions): Promise<UpsdServer> {
+    const environment: UpsdEnvironment = { ...options, logins: new Map() }
     const listener = await Listener.open(address, port, (socket) =>
-      serveConnection(socket, site, () => listener.isResponding()),
+      serveConnection(socket, environment, () => listener.isResponding()),
     )
-    return new UpsdServer(listener, site)
+    return new UpsdServer(listener, environment)
   }
 
   get address(): string {
@@ -47,8 +47,8 @@ export class UpsdServer {
   }
 }
 
-function serveConnection(socket: Socket, site: UpsdEnvironment, answers: () => boolean): void {
-  const session = new UpsdSession(site)
+function serveConnection(socket: Socket, environment: UpsdEnvironment, isResponding: () => boolean): void {
+  const session = new UpsdSession(environment)
   let pending = ''
   socket.setEncoding('utf8')
   socket.on('close', () => session.end())
@@ -57,7 +57,7 @@ function serveConnection(socket: Socket, site: UpsdEnvironment, answers: () => b
     for (let end = pending.indexOf('\n'); end >= 0; end = pending.indexOf('\n')) {
       const line = pending.slice(0, end).replace(/\r$/, '')
       pending = pending.slice(end + 1)
-      if (!answers()) continue
+      if (!isResponding()) continue
       const { lines, close } = session.answer(line)
       socket.write(`${lines.join('\n')}\n`)
       if (close === true) return socket.end()

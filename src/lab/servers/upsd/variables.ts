@@ -1,7 +1,7 @@
 import { LOW_BATTERY_PERCENT, LOW_RUNTIME_MS, readUps, type Ups, type World } from '../../world/index.ts'
 
 /** Returns the NUT variables that upsd reports for a UPS. */
-export function nutVariables(world: World, ups: Ups): Readonly<Record<string, string>> {
+export function buildNutVariables(world: World, ups: Ups): Readonly<Record<string, string>> {
   const view = readUps(world, ups)
   return {
     'battery.charge': String(Math.round(view.chargePercent)),
@@ -16,12 +16,12 @@ export function nutVariables(world: World, ups: Ups): Readonly<Record<string, st
     'driver.name': 'lab',
     'input.voltage': view.onBattery ? '0.0' : '230.0',
     'output.voltage': view.output ? '230.0' : '0.0',
-    'ups.beeper.status': ups.beeper ? 'enabled' : 'disabled',
+    'ups.beeper.status': ups.beeperEnabled ? 'enabled' : 'disabled',
     'ups.load': String(Math.round(view.loadPercent)),
     'ups.realpower': String(Math.round(view.loadWatts)),
     'ups.realpower.nominal': String(ups.nominalWatts),
     'ups.status': view.status.join(' '),
-    'ups.test.result': batteryTestResult(view.testing, ups),
+    'ups.test.result': batteryTestResult(view.isTestingBattery, ups),
     ...ups.says,
   }
 }

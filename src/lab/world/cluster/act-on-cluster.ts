@@ -1,8 +1,8 @@
-import { actionDone, actionRefused, type LabActionResult } from '../actions.ts'
+import { actionRefused, actionSucceeded, type LabActionResult } from '../actions.ts'
 import type { World } from '../types.ts'
 import { actOnGuest } from './act-on-guest.ts'
 import { actOnNode } from './act-on-node.ts'
-import { addFrequentJob, endBackupFaults, startHungBackup } from './backup-faults.ts'
+import { addFrequentBackupJob, endBackupFaults, startHungBackup } from './backup-faults.ts'
 import type { ClusterAction } from './cluster-actions.ts'
 import { armHa, disarmHa } from './disarm.ts'
 import { addTask, backupLogLines } from './tasks.ts'
@@ -21,7 +21,7 @@ export function actOnCluster(world: World, action: ClusterAction): LabActionResu
     case 'qdevice-up':
       if (cluster.qdevice === undefined) return actionRefused('not-possible-now', `${cluster.name} has no QDevice`)
       cluster.qdevice.up = action.kind === 'qdevice-up'
-      return actionDone(`the QDevice of ${cluster.name} is ${cluster.qdevice.up ? 'up' : 'down'}`)
+      return actionSucceeded(`the QDevice of ${cluster.name} is ${cluster.qdevice.up ? 'up' : 'down'}`)
     case 'backup-fail':
     case 'backup-ok':
       return backUpAllGuests(world, cluster, action.kind === 'backup-fail')
@@ -29,19 +29,19 @@ export function actOnCluster(world: World, action: ClusterAction): LabActionResu
     case 'ceph-error':
       cluster.cephFlags ??= new Set()
       cluster.cephFault = { level: action.kind === 'ceph-warn' ? 'warn' : 'error', muted: false }
-      return actionDone(`an OSD of ${cluster.name} is ${action.kind === 'ceph-warn' ? 'down' : 'full'}`)
+      return actionSucceeded(`an OSD of ${cluster.name} is ${action.kind === 'ceph-warn' ? 'down' : 'full'}`)
     case 'ceph-mute':
       if (cluster.cephFault === undefined) return actionRefused('not-possible-now', 'Ceph has no failing check to mute')
       cluster.cephFault = { ...cluster.cephFault, muted: true }
-      return actionDone(`the failing Ceph check of ${cluster.name} is muted`)
+      return actionSucceeded(`the failing Ceph check of ${cluster.name} is muted`)
     case 'ceph-ok':
       cluster.cephFlags ??= new Set()
       cluster.cephFault = undefined
-      return actionDone(`the OSDs of ${cluster.name} are healthy`)
+      return actionSucceeded(`the OSDs of ${cluster.name} are healthy`)
     case 'backup-often':
     case 'backup-miss':
     case 'backup-omit':
-      return addFrequentJob(cluster, action.kind)
+      return addFrequentBackupJob(cluster, action.kind)
     case 'backup-hang':
       return startHungBackup(world, cluster)
     case 'disarm-ha':
@@ -60,7 +60,7 @@ function setStorageFull(world: World, action: Extract<ClusterAction, { storage: 
     const storage = storages.find(({ name }) => name === action.storage)
     if (storage === undefined) continue
     storage.full = action.kind === 'storage-full'
-    return actionDone(`storage ${storage.name} is ${storage.full ? '97 % full' : 'back to normal'}`)
+    return actionSucceeded(`storage ${storage.name} is ${storage.full ? '97 % full' : 'back to normal'}`)
   }
   return actionRefused('no-such-storage', `there is no storage ${action.storage} in the lab`)
 }
@@ -70,7 +70,7 @@ function setReplicationFailing(world: World, action: Extract<ClusterAction, { jo
     const job = replications.find(({ id }) => id === action.job)
     if (job === undefined) continue
     job.failing = action.kind === 'replication-fail'
-    return actionDone(`replication ${job.id} ${job.failing ? 'fails' : 'works'} from now on`)
+    return actionSucceeded(`replication ${job.id} ${job.failing ? 'fails' : 'works'} from now on`)
   }
   return actionRefused('no-such-guest', `there is no replication ${action.job} in the lab`)
 }
@@ -79,14 +79,14 @@ function setReplicationFailing(world: World, action: Extract<ClusterAction, { jo
 function backUpAllGuests(world: World, cluster: Cluster, fails: boolean): LabActionResult {
   cluster.backupsFail = fails
   endBackupFaults(world, cluster)
-  const endsAs = fails ? 'job errors' : 'OK'
+  const finalStatus = fails ? 'job errors' : 'OK'
   for (const node of cluster.nodes) {
     const guests = cluster.guests.filter((guest) => guest.node === node.name)
     if (!node.running || guests.length === 0) continue
     // A backup of a single guest uses the guest's VMID as the task ID.
     const id = guests.length === 1 ? `${guests[0]?.vmid}` : ''
     const lines = backupLogLines(guests, fails)
-    addTask(world, cluster, { node: node.name, type: 'vzdump', id, forMs: 0, endsAs, lines })
+    addTask(world, cluster, { node: node.name, type: 'vzdump', id, forMs: 0, finalStatus, lines })
   }
-  return actionDone(`the backup of ${cluster.name} has ${fails ? 'failed' : 'succeeded'}`)
+  return actionSucceeded(`the backup of ${cluster.name} has ${fails ? 'failed' : 'succeeded'}`)
 }

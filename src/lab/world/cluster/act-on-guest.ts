@@ -1,9 +1,9 @@
-import { actionDone, actionRefused, type LabActionResult } from '../actions.ts'
+import { actionRefused, actionSucceeded, type LabActionResult } from '../actions.ts'
 import type { World } from '../types.ts'
 import type { ClusterAction } from './cluster-actions.ts'
-import { CRM_ROUND_MS } from './crm.ts'
-import { hangGuest, systemOf } from './guest-system.ts'
-import { canRunGuests, GUEST_START_MS, startErrorOf } from './guests.ts'
+import { CRM_LOOP_INTERVAL_MS } from './crm.ts'
+import { getGuestSystem, hangGuest } from './guest-system.ts'
+import { canRunGuests, findGuestStartError, GUEST_START_MS } from './guests.ts'
 import { appendJournal } from './journal.ts'
 import { addTask, backupLogLines } from './tasks.ts'
 import type { Cluster, Guest } from './types.ts'
@@ -27,33 +27,33 @@ export function actOnGuest(world: World, action: GuestAction): LabActionResult {
     case 'guest-freeze':
       if (guest.type !== 'qemu' || !guest.running)
         return actionRefused('not-possible-now', `${guest.id} is not a running VM`)
-      systemOf(guest).halted = action.state ?? 'io-error'
-      return actionDone(`${guest.id} is frozen (${systemOf(guest).halted})`)
+      getGuestSystem(guest).halted = action.state ?? 'io-error'
+      return actionSucceeded(`${guest.id} is frozen (${getGuestSystem(guest).halted})`)
     case 'guest-resume':
       return resumeGuest(guest)
     case 'guest-oom':
-      return killForMemory(world, cluster, guest)
+      return simulateOomKill(world, cluster, guest)
     case 'guest-disk-full':
     case 'guest-disk-freed':
       if (guest.type !== 'lxc')
         return actionRefused('not-possible-now', `${guest.id} is a VM, and Proxmox cannot see how full its disk is`)
       guest.diskFull = action.kind === 'guest-disk-full'
-      return actionDone(`the root disk of ${guest.id} is ${guest.diskFull ? '97 % full' : 'back to normal'}`)
+      return actionSucceeded(`the root disk of ${guest.id} is ${guest.diskFull ? '97 % full' : 'back to normal'}`)
     case 'guest-lock':
       guest.lock = action.lock
-      return actionDone(`${guest.id} is locked (${action.lock})`)
+      return actionSucceeded(`${guest.id} is locked (${action.lock})`)
     case 'guest-unlock':
       guest.lock = undefined
-      return actionDone(`${guest.id} is not locked`)
+      return actionSucceeded(`${guest.id} is not locked`)
     case 'guest-tags':
       guest.tags = action.tags
-      return actionDone(`${guest.id} has the tags ${action.tags.join(', ') || 'none'}`)
+      return actionSucceeded(`${guest.id} has the tags ${action.tags.join(', ') || 'none'}`)
     case 'backup-start':
       return backUpGuest(world, cluster, guest, action.forMs ?? BACKUP_DURATION_MS)
     case 'migration-fail':
     case 'migration-ok':
       guest.migrationFails = action.kind === 'migration-fail'
-      return actionDone(`migrations of ${guest.id} ${guest.migrationFails ? 'fail' : 'work'} from now on`)
+      return actionSucceeded(`migrations of ${guest.id} ${guest.migrationFails ? 'fail' : 'work'} from now on`)
     case 'migrate':
       return migrateGuest(world, cluster, guest, action.to)
   }
@@ -64,39 +64,39 @@ export function stopGuest(world: World, cluster: Cluster, guest: Guest): LabActi
   guest.running = false
   guest.startsAtMs = undefined
   guest.sinceMs = world.nowMs
-  const managed = cluster.ha.services.some((service) => service.guest === guest.id && service.state === 'started')
-  return actionDone(`${guest.id} is stopped${managed ? '; HA will start it again' : ''}`)
+  const isManaged = cluster.ha.services.some((service) => service.guest === guest.id && service.state === 'started')
+  return actionSucceeded(`${guest.id} is stopped${isManaged ? '; HA will start it again' : ''}`)
 }
 
 export function startGuest(world: World, cluster: Cluster, guest: Guest): LabActionResult {
   const node = cluster.nodes.find(({ name }) => name === guest.node)
   if (!canRunGuests(node)) return actionRefused('not-possible-now', `${guest.node} is down or shutting down`)
   if (guest.running) return actionRefused('not-possible-now', `${guest.id} is already running`)
-  const trouble = startErrorOf(world, cluster, node, guest)
-  if (trouble !== undefined) return actionRefused('not-possible-now', trouble)
+  const startError = findGuestStartError(world, cluster, node, guest)
+  if (startError !== undefined) return actionRefused('not-possible-now', startError)
   guest.startsAtMs = world.nowMs + GUEST_START_MS
-  return actionDone(`${guest.id} is starting`)
+  return actionSucceeded(`${guest.id} is starting`)
 }
 
 /** Resumes a frozen VM. QEMU refuses to resume a VM whose run state requires a reset (`runstate_needs_reset`). */
 export function resumeGuest(guest: Guest): LabActionResult {
   if (!guest.running) return actionRefused('not-possible-now', `${guest.id} is not running`)
-  const system = systemOf(guest)
+  const system = getGuestSystem(guest)
   if (system.halted === 'internal-error' || system.halted === 'guest-panicked') {
     const sentence = `VM ${guest.vmid} qmp command 'cont' failed - Resetting the Virtual Machine is required`
     return actionRefused('not-possible-now', sentence)
   }
   system.halted = undefined
-  return actionDone(`${guest.id} is running`)
+  return actionSucceeded(`${guest.id} is running`)
 }
 
-function killForMemory(world: World, cluster: Cluster, guest: Guest): LabActionResult {
+function simulateOomKill(world: World, cluster: Cluster, guest: Guest): LabActionResult {
   const node = cluster.nodes.find(({ name }) => name === guest.node)
   if (!guest.running || !canRunGuests(node)) return actionRefused('not-possible-now', `${guest.id} is not running`)
-  const [group, task] =
+  const [cgroup, task] =
     guest.type === 'qemu' ? [`/qemu.slice/${guest.vmid}.scope`, 'kvm'] : [`/lxc/${guest.vmid}/ns/init.scope`, 'systemd']
   const cause = 'constraint=CONSTRAINT_NONE,nodemask=(null),cpuset=/,mems_allowed=0,global_oom'
-  appendJournal(world, cluster, node, 'kernel', `oom-kill:${cause},task_memcg=${group},task=${task},pid=4711,uid=0`)
+  appendJournal(world, cluster, node, 'kernel', `oom-kill:${cause},task_memcg=${cgroup},task=${task},pid=4711,uid=0`)
   appendJournal(world, cluster, node, 'kernel', `Out of memory: Killed process 4711 (${task}) total-vm:9876543kB`)
   return stopGuest(world, cluster, guest)
 }
@@ -104,10 +104,10 @@ function killForMemory(world: World, cluster: Cluster, guest: Guest): LabActionR
 function backUpGuest(world: World, cluster: Cluster, guest: Guest, forMs: number): LabActionResult {
   if (guest.lock !== undefined) return actionRefused('not-possible-now', `${guest.id} is locked (${guest.lock})`)
   guest.lock = 'backup'
-  const endsAs = cluster.backupsFail ? 'job errors' : 'OK'
+  const finalStatus = cluster.backupsFail ? 'job errors' : 'OK'
   const lines = backupLogLines([guest], cluster.backupsFail)
-  addTask(world, cluster, { node: guest.node, type: 'vzdump', id: `${guest.vmid}`, forMs, endsAs, lines })
-  return actionDone(`${guest.id} is being backed up`)
+  addTask(world, cluster, { node: guest.node, type: 'vzdump', id: `${guest.vmid}`, forMs, finalStatus, lines })
+  return actionSucceeded(`${guest.id} is being backed up`)
 }
 
 function migrateGuest(world: World, cluster: Cluster, guest: Guest, to: string): LabActionResult {
@@ -117,16 +117,16 @@ function migrateGuest(world: World, cluster: Cluster, guest: Guest, to: string):
   if (source === target || !canRunGuests(source) || !canRunGuests(target) || guest.lock !== undefined) {
     return actionRefused('not-possible-now', `${guest.id} cannot be migrated to ${to} now`)
   }
-  const service = cluster.ha.services.find((one) => one.guest === guest.id)
+  const service = cluster.ha.services.find((candidate) => candidate.guest === guest.id)
   const type = service === undefined ? 'qmigrate' : 'hamigrate'
-  addTask(world, cluster, { node: guest.node, type, id: `${guest.vmid}`, forMs: CRM_ROUND_MS })
+  addTask(world, cluster, { node: guest.node, type, id: `${guest.vmid}`, forMs: CRM_LOOP_INTERVAL_MS })
   if (service === undefined) {
     guest.node = to
-    return actionDone(`${guest.id} is on ${to}`)
+    return actionSucceeded(`${guest.id} is on ${to}`)
   }
   guest.lock = 'migrate'
   service.state = 'migrate'
   service.target = to
   service.sinceMs = world.nowMs
-  return actionDone(`${guest.id} is being migrated to ${to}`)
+  return actionSucceeded(`${guest.id} is being migrated to ${to}`)
 }

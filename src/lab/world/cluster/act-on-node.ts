@@ -1,4 +1,4 @@
-import { actionDone, actionRefused, type LabActionResult } from '../actions.ts'
+import { actionRefused, actionSucceeded, type LabActionResult } from '../actions.ts'
 import type { World } from '../types.ts'
 import type { ClusterAction } from './cluster-actions.ts'
 import { appendJournal, syncJournal } from './journal.ts'
@@ -30,25 +30,25 @@ export function actOnNode(world: World, action: NodeAction): LabActionResult {
     case 'node-maintenance-end':
       // The ha-manager tool only queues the command, so it succeeds even if the HA manager then ignores it.
       if (action.kind === 'node-maintenance' && cluster.ha.armed !== 'armed') {
-        return actionDone(`HA is disarmed, and ignores the maintenance command for ${node.name}`)
+        return actionSucceeded(`HA is disarmed, and ignores the maintenance command for ${node.name}`)
       }
-      if (node.maintenance) node.leavesMaintenanceMs = world.nowMs + MAINTENANCE_EXIT_DELAY_MS
+      if (node.maintenance) node.maintenanceEndsAtMs = world.nowMs + MAINTENANCE_EXIT_DELAY_MS
       node.maintenance = action.kind === 'node-maintenance'
-      return actionDone(`${node.name} is ${node.maintenance ? '' : 'no longer '}in maintenance`)
+      return actionSucceeded(`${node.name} is ${node.maintenance ? '' : 'no longer '}in maintenance`)
     case 'clock-skew':
       node.clockSkewMs = action.skewMs
-      return actionDone(`the clock of ${node.name} is off by ${action.skewMs / 1000} s`)
+      return actionSucceeded(`the clock of ${node.name} is off by ${action.skewMs / 1000} s`)
     case 'updates':
       node.updates = action.packages
       if (action.kernel !== undefined) node.newestKernel = action.kernel
-      return actionDone(`${node.name} has ${action.packages.length} updates waiting`)
+      return actionSucceeded(`${node.name} has ${action.packages.length} updates waiting`)
     case 'stop-watchdog-mux':
       return stopWatchdogMux(world, cluster, node)
     case 'qdevice-daemon-stop':
     case 'qdevice-daemon-start':
       if (cluster.qdevice === undefined) return actionRefused('not-possible-now', `${cluster.name} has no QDevice`)
       node.qdeviceStopped = action.kind === 'qdevice-daemon-stop'
-      return actionDone(`corosync-qdevice of ${node.name} ${node.qdeviceStopped ? 'is stopped' : 'runs'}`)
+      return actionSucceeded(`corosync-qdevice of ${node.name} ${node.qdeviceStopped ? 'is stopped' : 'runs'}`)
     default:
       return actOnNodeHealth(world, cluster, node, action)
   }
@@ -60,7 +60,9 @@ function setPartitioned(cluster: Cluster, node: Node, cut: boolean): LabActionRe
     if (other === node.name) continue
     for (const link of [`${other}>${node.name}`, `${node.name}>${other}`]) setLinkCut(cluster, link, cut)
   }
-  return actionDone(`${node.name} is ${cut ? 'cut off from' : 'reconnected to'} the other nodes of ${cluster.name}`)
+  return actionSucceeded(
+    `${node.name} is ${cut ? 'cut off from' : 'reconnected to'} the other nodes of ${cluster.name}`,
+  )
 }
 
 function setOneWayPartition(cluster: Cluster, node: Node, from: string, cut: boolean): LabActionResult {
@@ -68,7 +70,7 @@ function setOneWayPartition(cluster: Cluster, node: Node, from: string, cut: boo
     return actionRefused('no-such-host', `${from} is not another node of ${cluster.name}`)
   }
   setLinkCut(cluster, `${from}>${node.name}`, cut)
-  return actionDone(`${node.name} ${cut ? 'no longer receives' : 'receives'} messages from ${from}`)
+  return actionSucceeded(`${node.name} ${cut ? 'no longer receives' : 'receives'} messages from ${from}`)
 }
 
 function setLinkCut(cluster: Cluster, link: string, cut: boolean): void {
@@ -77,21 +79,21 @@ function setLinkCut(cluster: Cluster, link: string, cut: boolean): void {
 }
 
 function stopWatchdogMux(world: World, cluster: Cluster, node: Node): LabActionResult {
-  if (!node.running || node.muxStopped)
+  if (!node.running || node.watchdogMuxStopped)
     return actionRefused('not-possible-now', `watchdog-mux is not running on ${node.name}`)
-  const client = node.lrm.state === 'active' || node.lrm.state === 'lost_agent_lock'
+  const hasClient = node.lrm.state === 'active' || node.lrm.state === 'lost_agent_lock'
   appendJournal(world, cluster, node, 'watchdog-mux', 'got terminate request')
   appendJournal(
     world,
     cluster,
     node,
     'watchdog-mux',
-    client ? 'exit watchdog-mux with active connections' : 'clean exit',
+    hasClient ? 'exit watchdog-mux with active connections' : 'clean exit',
   )
   syncJournal(world, node)
-  if (!client) return actionDone(`watchdog-mux on ${node.name} has exited; the device is closed`)
-  node.muxStopped = true
-  node.lrm.starvedSinceMs = world.nowMs
-  node.lrm.fenceWords = 0
-  return actionDone(`watchdog-mux on ${node.name} was stopped; the device resets the node in 10 s`)
+  if (!hasClient) return actionSucceeded(`watchdog-mux on ${node.name} has exited; the device is closed`)
+  node.watchdogMuxStopped = true
+  node.lrm.watchdogUnfedSinceMs = world.nowMs
+  node.lrm.fenceCountdownStep = 0
+  return actionSucceeded(`watchdog-mux on ${node.name} was stopped; the device resets the node in 10 s`)
 }

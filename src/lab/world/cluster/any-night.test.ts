@@ -1,7 +1,15 @@
 import fc from 'fast-check'
 import { expect, test } from 'vitest'
-import { type Action, act, advanceTo, createWorld, findOutlet, homeLabWithCluster, sendRelayCommand } from '../index.ts'
-import { membersOf } from './membership.ts'
+import {
+  type Action,
+  advanceTo,
+  applyLabAction,
+  createWorld,
+  findOutlet,
+  homeLabWithCluster,
+  sendRelayCommand,
+} from '../index.ts'
+import { listVisibleMembers } from './membership.ts'
 
 const host = fc.constantFrom('pve1', 'pve2', 'pve3', 'pve4')
 const action: fc.Arbitrary<Action> = fc.oneof(
@@ -40,7 +48,7 @@ test('after any sequence of faults, at most one partition has quorum, no guest r
       const cluster = world.clusters[0]!
       for (const { waitS, does } of steps) {
         advanceTo(world, world.nowMs + waitS * 1_000)
-        if ('kind' in does) act(world, does)
+        if ('kind' in does) applyLabAction(world, does)
         else sendRelayCommand(world, findOutlet(world, 'strip', does.outlet)!, does.on)
         advanceTo(world, world.nowMs)
         // After 8 s, every node has noticed the change.
@@ -52,8 +60,8 @@ test('after any sequence of faults, at most one partition has quorum, no guest r
             const cut = [`${node.name}>${other.name}`, `${other.name}>${node.name}`].some((link) =>
               cluster.cutLinks.has(link),
             )
-            const seen = membersOf(cluster, node)
-            if (cut) expect(seen.some((member) => membersOf(cluster, other).includes(member))).toBe(true)
+            const seen = listVisibleMembers(cluster, node)
+            if (cut) expect(seen.some((member) => listVisibleMembers(cluster, other).includes(member))).toBe(true)
             else expect(seen).toContain(other)
           }
         }
@@ -64,7 +72,7 @@ test('after any sequence of faults, at most one partition has quorum, no guest r
         for (const node of cluster.nodes) {
           if (!['up', 'shutting-down'].includes(node.host.state)) expect(node.running).toBe(false)
           if (node.lrm.state === 'active' && node.running && !node.quorate) {
-            expect(node.lrm.starvedSinceMs).toBeDefined()
+            expect(node.lrm.watchdogUnfedSinceMs).toBeDefined()
           }
         }
       }

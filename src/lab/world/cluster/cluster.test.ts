@@ -1,18 +1,18 @@
 import { describe, expect, test } from 'vitest'
 import {
   type Action,
-  act,
   advanceTo,
+  applyLabAction,
   createWorld,
   findOutlet,
   homeLabWithCluster,
   sendRelayCommand,
   type World,
 } from '../index.ts'
+import { scheduleClusterSteps } from './schedule.ts'
 import type { ClusterSpec } from './spec.ts'
-import { scheduleClusterSteps } from './touch.ts'
 import type { Cluster, Node } from './types.ts'
-import { clusterSeenBy } from './view.ts'
+import { buildNodeView } from './view.ts'
 
 const S = 1_000
 
@@ -25,8 +25,8 @@ const cluster = (world: World): Cluster => world.clusters[0]!
 const node = (world: World, name: string): Node => cluster(world).nodes.find((one) => one.name === name)!
 const guest = (world: World, id: string) => cluster(world).guests.find((one) => one.id === id)!
 const service = (world: World, sid: string) => cluster(world).ha.services.find((one) => one.sid === sid)!
-const view = (world: World, name: string) => clusterSeenBy(world, cluster(world), node(world, name))
-const does = (world: World, action: Action) => expect(act(world, action)).toMatchObject({ ok: true })
+const view = (world: World, name: string) => buildNodeView(world, cluster(world), node(world, name))
+const does = (world: World, action: Action) => expect(applyLabAction(world, action)).toMatchObject({ ok: true })
 const pass = (world: World, ms: number) => advanceTo(world, world.nowMs + ms)
 const words = (world: World, name: string, boot = -1) =>
   (node(world, name).boots.at(boot)?.lines ?? []).map(({ who, text }) => `${who}: ${text}`)
@@ -217,8 +217,10 @@ describe('high availability', () => {
     does(world, { kind: 'shutdown', host: 'pve4' })
     pass(world, S)
     expect(node(world, 'pve4').stopping).toBe('shutdown')
-    expect(act(world, { kind: 'migrate', guest: '102', to: 'pve4' })).toMatchObject({ code: 'not-possible-now' })
-    expect(act(world, { kind: 'guest-start', guest: '104' })).toMatchObject({
+    expect(applyLabAction(world, { kind: 'migrate', guest: '102', to: 'pve4' })).toMatchObject({
+      code: 'not-possible-now',
+    })
+    expect(applyLabAction(world, { kind: 'guest-start', guest: '104' })).toMatchObject({
       sentence: 'pve4 is down or shutting down',
     })
     pass(world, 12 * S)
@@ -231,7 +233,10 @@ describe('high availability', () => {
     does(world, { kind: 'shutdown', host: 'pve2' })
     does(world, { kind: 'partition', host: 'pve2' })
     pass(world, 12 * S)
-    expect(node(world, 'pve2')).toMatchObject({ quorate: false, lrm: { state: 'lost_agent_lock', starvedSinceMs: 0 } })
+    expect(node(world, 'pve2')).toMatchObject({
+      quorate: false,
+      lrm: { state: 'lost_agent_lock', watchdogUnfedSinceMs: 0 },
+    })
   })
 
   test('disarming HA waits for moving services and then releases all watchdogs', () => {
@@ -370,7 +375,7 @@ describe('guests, storages and jobs', () => {
         [world, { kind: 'qdevice-down', cluster: 'other' }],
         [plain, { kind: 'backup-fail' }],
       ] as [World, Action][]
-    ).map(([where, action]) => act(where, action))
+    ).map(([where, action]) => applyLabAction(where, action))
     expect(codes.map((result) => (result.ok ? 'ok' : result.code))).toEqual([
       'no-such-host',
       'no-such-host',

@@ -1,8 +1,8 @@
 import { findHost } from '../find.ts'
 import type { World } from '../types.ts'
-import { logBoot } from './boot-words.ts'
+import { logBoot } from './boot-log.ts'
 import { beginBoot } from './journal.ts'
-import { peerOf, receivesFrom } from './membership.ts'
+import { canReceiveMessages, getOrCreatePeer } from './membership.ts'
 import { createNodeHealth } from './node-health.ts'
 import { neededVotes, presentVotes } from './quorum.ts'
 import type { ClusterSpec, GuestSpec, NodeSpec } from './spec.ts'
@@ -19,8 +19,8 @@ const DEFAULT_KERNEL_VERSION = '6.14.11-4-pve'
 export function createCluster(world: World, spec: ClusterSpec): Cluster {
   const hosts = world.hosts.filter(({ cluster }) => cluster === spec.name)
   const nodeSpecs = spec.nodes ?? hosts.map(({ name }) => ({ host: name }))
-  const bornMs = world.nowMs - (spec.upForMs ?? 40 * DAY_MS)
-  const nodes = nodeSpecs.map((node, index) => createNode(world, node, index, bornMs))
+  const bootTimeMs = world.nowMs - (spec.initialUptimeMs ?? 40 * DAY_MS)
+  const nodes = nodeSpecs.map((node, index) => createNode(world, node, index, bootTimeMs))
   const storages = (spec.storages ?? [{ name: 'local' }]).map((storage) => ({
     name: storage.name,
     type: storage.type ?? 'dir',
@@ -33,8 +33,8 @@ export function createCluster(world: World, spec: ClusterSpec): Cluster {
     disabled: storage.disabled ?? false,
     full: false,
   }))
-  const disk = storages[0]?.name ?? 'local'
-  const guests = (spec.guests ?? []).map((guest) => createGuest(world, guest, disk, bornMs))
+  const defaultStorage = storages[0]?.name ?? 'local'
+  const guests = (spec.guests ?? []).map((guest) => createGuest(world, guest, defaultStorage, bootTimeMs))
   const cluster: Cluster = {
     name: spec.name,
     ownName: spec.ownName ?? 'lab',
@@ -62,48 +62,50 @@ export function createCluster(world: World, spec: ClusterSpec): Cluster {
     cutLinks: new Set(),
     ha: createHa(world, spec, nodes, guests),
     backupsFail: false,
-    keepsJournals: spec.journals ?? true,
+    journalsEnabled: spec.journals ?? true,
     nextMs: undefined,
     changed: false,
-    ring: 4,
+    ringSequence: 4,
   }
   for (const job of spec.replications ?? []) {
     const guest = guests.find(({ vmid }) => `${vmid}` === job.id.split('-')[0])
     if (guest === undefined) throw new RangeError(`replication ${job.id} refers to a guest that the lab does not have`)
     const everyMs = job.everyMs ?? 900_000
-    const healthy = {
+    const healthyState = {
       failing: false,
-      healthySinceMs: bornMs,
-      brokenSinceMs: undefined,
+      healthySinceMs: bootTimeMs,
+      failingSinceMs: undefined,
       lastSyncMs: world.nowMs - 300_000,
     }
-    cluster.replications.push({ ...job, guest: guest.id, everyMs, ...healthy })
+    cluster.replications.push({ ...job, guest: guest.id, everyMs, ...healthyState })
   }
   for (const node of nodes) {
     if (!node.running) continue
-    beginBoot(cluster, node, bornMs)
-    logBoot(world, cluster, node, bornMs)
+    beginBoot(cluster, node, bootTimeMs)
+    logBoot(world, cluster, node, bootTimeMs)
   }
   if (cluster.standalone && nodes.length !== 1)
     throw new RangeError(`${spec.name} is standalone, but has several nodes`)
   for (const guest of guests) assertNodeExists(cluster, guest.node, guest.name)
-  initialiseMembership(cluster, bornMs)
+  initialiseMembership(cluster, bootTimeMs)
   return cluster
 }
 
 /** Initialises membership, quorum and the LRMs as if the nodes had been connected since they booted. */
-function initialiseMembership(cluster: Cluster, bornMs: number): void {
+function initialiseMembership(cluster: Cluster, bootTimeMs: number): void {
   for (const node of cluster.nodes) {
     for (const peer of cluster.nodes) {
       if (peer === node) continue
-      const heard = receivesFrom(cluster, node, peer)
-      Object.assign(peerOf(node, peer.name), { heard, heardSinceMs: bornMs, member: heard })
+      const heard = canReceiveMessages(cluster, node, peer)
+      Object.assign(getOrCreatePeer(node, peer.name), { heard, reachabilityChangedAtMs: bootTimeMs, member: heard })
     }
   }
   for (const node of cluster.nodes) {
     node.quorate = node.running && presentVotes(cluster, node) >= neededVotes(cluster)
-    const busy = cluster.ha.services.some((service) => service.node === node.name && service.state === 'started')
-    if (busy && node.quorate) node.lrm.state = 'active'
+    const hasStartedServices = cluster.ha.services.some(
+      (service) => service.node === node.name && service.state === 'started',
+    )
+    if (hasStartedServices && node.quorate) node.lrm.state = 'active'
   }
 }
 
@@ -113,7 +115,7 @@ function assertNodeExists(cluster: Cluster, name: string, guest: string): void {
   }
 }
 
-function createNode(world: World, spec: NodeSpec, index: number, bornMs: number): Node {
+function createNode(world: World, spec: NodeSpec, index: number, bootTimeMs: number): Node {
   const host = findHost(world, spec.host)
   if (host === undefined) throw new RangeError(`the lab has no host ${spec.host} to be a node`)
   const running = host.state === 'up'
@@ -131,41 +133,41 @@ function createNode(world: World, spec: NodeSpec, index: number, bornMs: number)
     running,
     hostState: host.state,
     hostEpoch: host.epoch,
-    bootedMs: bornMs,
+    bootedMs: bootTimeMs,
     stopping: undefined,
     leftCleanly: false,
-    lastEnd: 'abrupt',
+    lastBootEndReason: 'abrupt',
     peers: {},
     quorate: false,
-    quorumSinceMs: bornMs,
-    picture: undefined,
+    quorumSinceMs: bootTimeMs,
+    frozenSnapshot: undefined,
     lrm: {
       state: 'wait_for_agent_lock',
       mode: 'active',
-      sinceMs: bornMs,
-      waitsSinceMs: undefined,
-      stampMs: world.nowMs,
+      sinceMs: bootTimeMs,
+      waitingSinceMs: undefined,
+      timestampMs: world.nowMs,
       lockMs: Number.NEGATIVE_INFINITY,
-      starvedSinceMs: undefined,
-      fenceWords: 0,
+      watchdogUnfedSinceMs: undefined,
+      fenceCountdownStep: 0,
     },
     boots: [],
     bootCount: 0,
     lineCount: 0,
-    autostarted: running ? 1 : 0,
+    lastAutostartBoot: running ? 1 : 0,
     maintenance: false,
     clockSkewMs: spec.clockSkewMs ?? 0,
     wakeAddress: spec.wakeAddress,
     updates: spec.updates ?? [],
     runningKernel: kernel,
     newestKernel: spec.newestKernel ?? kernel,
-    certificateUntilMs: world.nowMs + (spec.certificateLeftMs ?? 600 * DAY_MS),
-    muxStopped: false,
+    certificateExpiresAtMs: world.nowMs + (spec.certificateExpiresInMs ?? 600 * DAY_MS),
+    watchdogMuxStopped: false,
     qdeviceStopped: false,
   }
 }
 
-function createGuest(world: World, spec: GuestSpec, disk: string, bornMs: number): Guest {
+function createGuest(world: World, spec: GuestSpec, defaultStorage: string, bootTimeMs: number): Guest {
   const type = spec.type ?? 'qemu'
   const running = spec.running ?? spec.template !== true
   return {
@@ -175,10 +177,10 @@ function createGuest(world: World, spec: GuestSpec, disk: string, bornMs: number
     name: spec.name,
     node: spec.node,
     running: running && world.hosts.some(({ name, state }) => name === spec.node && state === 'up'),
-    sinceMs: bornMs + 60_000,
+    sinceMs: bootTimeMs + 60_000,
     startsAtMs: undefined,
     startsWithNode: false,
-    createdMs: bornMs - DAY_MS,
+    createdMs: bootTimeMs - DAY_MS,
     template: spec.template ?? false,
     tags: spec.tags ?? [],
     onboot: spec.onboot ?? false,
@@ -191,7 +193,7 @@ function createGuest(world: World, spec: GuestSpec, disk: string, bornMs: number
     backups: spec.backups ?? [],
     cores: spec.cores ?? 1,
     memoryBytes: (spec.memoryMiB ?? 512) * 1024 ** 2,
-    storage: spec.storage ?? disk,
+    storage: spec.storage ?? defaultStorage,
     passthrough: spec.passthrough,
     haNodes: spec.haNodes,
     maxRelocate: spec.maxRelocate,
@@ -211,7 +213,7 @@ function createHa(world: World, spec: ClusterSpec, nodes: readonly Node[], guest
   return {
     services,
     master: services.length === 0 ? undefined : nodes.find(({ running }) => running)?.name,
-    masterStampMs: world.nowMs,
+    masterTimestampMs: world.nowMs,
     masterHealthy: true,
     masterReleased: false,
     nodeStates: Object.fromEntries(nodes.map(({ name }) => [name, 'online' as const])),

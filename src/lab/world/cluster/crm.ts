@@ -1,13 +1,13 @@
 import type { World } from '../types.ts'
 import { canRunGuests } from './guests.ts'
-import { selectRecoveryNode, stealGuest } from './ha-recovery.ts'
+import { moveFencedGuest, selectRecoveryNode } from './ha-recovery.ts'
 import { appendJournal } from './journal.ts'
 import { AGENT_LOCK_TIMEOUT_MS } from './lrm.ts'
-import { migrationErrorOf, moveGuest } from './migration.ts'
-import { scheduleStepAt } from './touch.ts'
+import { findMigrationError, moveGuest } from './migration.ts'
+import { scheduleStepAt } from './schedule.ts'
 import type { Cluster, Guest, Node, NodeState, Service, ServiceState } from './types.ts'
 
-export const CRM_ROUND_MS = 10_000
+export const CRM_LOOP_INTERVAL_MS = 10_000
 export const FENCE_DELAY_MS = 60_000
 /** The time after which the HA manager lock expires if the master node did not release it. */
 export const MANAGER_LOCK_TIMEOUT_MS = 120_000
@@ -19,7 +19,7 @@ export function stepCrm(world: World, cluster: Cluster): void {
   const master = electMaster(world, cluster)
   if (master === undefined) return
   for (const node of cluster.nodes) updateNodeState(world, cluster, master, node)
-  for (const service of inRecoveryOrder(cluster.ha.services)) updateService(world, cluster, master, service)
+  for (const service of sortForRecovery(cluster.ha.services)) updateService(world, cluster, master, service)
   completeDisarming(world, cluster, master)
 }
 
@@ -27,7 +27,7 @@ export function stepCrm(world: World, cluster: Cluster): void {
  * HA recovers services in the lexical order of their IDs. The order matters, because the node chosen for each service
  * depends on the earlier choices.
  */
-function inRecoveryOrder(services: readonly Service[]): readonly Service[] {
+function sortForRecovery(services: readonly Service[]): readonly Service[] {
   if (!services.some(({ state }) => state === 'recovery')) return services
   return services.toSorted((a, b) => (a.sid < b.sid ? -1 : 1))
 }
@@ -35,17 +35,17 @@ function inRecoveryOrder(services: readonly Service[]): readonly Service[] {
 function electMaster(world: World, cluster: Cluster): Node | undefined {
   const { ha } = cluster
   if (ha.services.length === 0) return undefined
-  const present = cluster.nodes.find(({ name }) => name === ha.master)
-  if (present?.running === true && present.quorate && !present.muxStopped) {
+  const currentMaster = cluster.nodes.find(({ name }) => name === ha.master)
+  if (currentMaster?.running === true && currentMaster.quorate && !currentMaster.watchdogMuxStopped) {
     ha.masterReleased = false
     ha.masterHealthy = true
-    return present
+    return currentMaster
   }
-  if (ha.masterHealthy) ha.masterStampMs = world.nowMs
+  if (ha.masterHealthy) ha.masterTimestampMs = world.nowMs
   ha.masterHealthy = false
-  const freeMs = ha.masterStampMs + (ha.masterReleased ? CRM_ROUND_MS : MANAGER_LOCK_TIMEOUT_MS)
-  if (ha.master !== undefined && world.nowMs < freeMs) {
-    scheduleStepAt(world, cluster, freeMs)
+  const lockExpiresAtMs = ha.masterTimestampMs + (ha.masterReleased ? CRM_LOOP_INTERVAL_MS : MANAGER_LOCK_TIMEOUT_MS)
+  if (ha.master !== undefined && world.nowMs < lockExpiresAtMs) {
+    scheduleStepAt(world, cluster, lockExpiresAtMs)
     return undefined
   }
   const next = cluster.nodes.find((node) => node.running && node.quorate && isNodeHealthy(node))
@@ -65,19 +65,19 @@ function updateNodeState(world: World, cluster: Cluster, master: Node, node: Nod
   const state = ha.nodeStates[node.name] ?? 'online'
   const online = node === master || master.peers[node.name]?.member === true
   if (state === 'fence') return completeFencing(world, cluster, master, node)
-  const wanted = node.maintenance || node.lrm.mode === 'maintenance' ? 'maintenance' : 'online'
+  const desiredState = node.maintenance || node.lrm.mode === 'maintenance' ? 'maintenance' : 'online'
   if (online) {
-    if (state !== wanted) setNodeState(world, cluster, master, node, wanted)
+    if (state !== desiredState) setNodeState(world, cluster, master, node, desiredState)
     return
   }
   // An offline node in maintenance is neither marked as unknown nor fenced.
-  if (state === 'maintenance' && wanted === 'maintenance') return
+  if (state === 'maintenance' && desiredState === 'maintenance') return
   if (state !== 'unknown') return setNodeState(world, cluster, master, node, 'unknown')
-  const theirs = ha.services.filter((service) => service.node === node.name && isServiceMovable(service))
-  if (theirs.length === 0 || ha.armed !== 'armed') return
-  const fenceMs = (ha.unknownSinceMs[node.name] ?? world.nowMs) + FENCE_DELAY_MS
-  if (world.nowMs < fenceMs) return scheduleStepAt(world, cluster, fenceMs)
-  for (const service of theirs) setServiceState(world, cluster, master, service, 'fence')
+  const nodeServices = ha.services.filter((service) => service.node === node.name && isServiceMovable(service))
+  if (nodeServices.length === 0 || ha.armed !== 'armed') return
+  const fenceAtMs = (ha.unknownSinceMs[node.name] ?? world.nowMs) + FENCE_DELAY_MS
+  if (world.nowMs < fenceAtMs) return scheduleStepAt(world, cluster, fenceAtMs)
+  for (const service of nodeServices) setServiceState(world, cluster, master, service, 'fence')
   setNodeState(world, cluster, master, node, 'fence')
 }
 
@@ -90,10 +90,10 @@ function isServiceMovable({ state }: Service): boolean {
  * services.
  */
 function completeFencing(world: World, cluster: Cluster, master: Node, node: Node): void {
-  const freeMs = node.lrm.lockMs + AGENT_LOCK_TIMEOUT_MS
-  if (world.nowMs < freeMs) return scheduleStepAt(world, cluster, freeMs)
-  const acknowledged = `fencing: acknowledged - got agent lock for node '${node.name}'`
-  appendJournal(world, cluster, master, 'pve-ha-crm', acknowledged)
+  const lockExpiresAtMs = node.lrm.lockMs + AGENT_LOCK_TIMEOUT_MS
+  if (world.nowMs < lockExpiresAtMs) return scheduleStepAt(world, cluster, lockExpiresAtMs)
+  const message = `fencing: acknowledged - got agent lock for node '${node.name}'`
+  appendJournal(world, cluster, master, 'pve-ha-crm', message)
   setNodeState(world, cluster, master, node, 'unknown')
   for (const service of cluster.ha.services) {
     if (service.node === node.name && service.state === 'fence') {
@@ -106,21 +106,22 @@ function updateService(world: World, cluster: Cluster, master: Node, service: Se
   const guest = cluster.guests.find(({ id }) => id === service.guest)
   if (guest === undefined || applyRequestedState(world, cluster, master, service, guest)) return
   if (service.state === 'recovery' || service.state === 'migrate') {
-    const doneMs = service.sinceMs + CRM_ROUND_MS
-    if (world.nowMs < doneMs) return scheduleStepAt(world, cluster, doneMs)
-    const target = service.state === 'migrate' ? migrationTarget(cluster, service) : selectRecoveryNode(cluster, guest)
+    const doneAtMs = service.sinceMs + CRM_LOOP_INTERVAL_MS
+    if (world.nowMs < doneAtMs) return scheduleStepAt(world, cluster, doneAtMs)
+    const target =
+      service.state === 'migrate' ? findMigrationTarget(cluster, service) : selectRecoveryNode(cluster, guest)
     if (target === undefined) {
       // If no target node is available, a migration is abandoned, whereas a recovery keeps waiting for one.
       if (service.state === 'migrate') endMigration(world, cluster, master, service, guest)
       return
     }
     if (service.state === 'recovery') {
-      const moves = `from fenced node '${service.node}' to node '${target.name}'`
-      appendJournal(world, cluster, master, 'pve-ha-crm', `recover service '${service.sid}' ${moves}`)
-      stealGuest(cluster, service, guest, target)
+      const route = `from fenced node '${service.node}' to node '${target.name}'`
+      appendJournal(world, cluster, master, 'pve-ha-crm', `recover service '${service.sid}' ${route}`)
+      moveFencedGuest(cluster, service, guest, target)
       return setServiceState(world, cluster, master, service, 'started')
     }
-    if (migrationErrorOf(world, cluster, guest, target) === undefined) {
+    if (findMigrationError(world, cluster, guest, target) === undefined) {
       moveGuest(world, cluster, guest, target)
       service.node = target.name
     }
@@ -144,15 +145,16 @@ function beginMigration(world: World, cluster: Cluster, master: Node, service: S
   const isDrained = cluster.ha.nodeStates[service.node] === 'maintenance'
   if (isDrained) service.maintenanceNode = service.node
   else if (service.maintenanceNode === service.node) service.maintenanceNode = undefined
-  const wanted = service.askedTo ?? (isDrained ? undefined : service.maintenanceNode)
-  if ((wanted === undefined && !isDrained) || guest.lock !== undefined) return
-  const target = leastLoadedNode(
+  const requestedNode = service.requestedTarget ?? (isDrained ? undefined : service.maintenanceNode)
+  if ((requestedNode === undefined && !isDrained) || guest.lock !== undefined) return
+  const target = findLeastLoadedNode(
     cluster,
-    (name) => name === (wanted ?? name) && guest.haNodes?.includes(name) !== false,
+    (name) => name === (requestedNode ?? name) && guest.haNodes?.includes(name) !== false,
   )
-  const roundMs = Math.ceil(Math.max(world.nowMs, service.sinceMs + 1) / CRM_ROUND_MS) * CRM_ROUND_MS
-  if (target !== undefined && world.nowMs < roundMs) return scheduleStepAt(world, cluster, roundMs)
-  service.askedTo = undefined
+  const nextLoopAtMs =
+    Math.ceil(Math.max(world.nowMs, service.sinceMs + 1) / CRM_LOOP_INTERVAL_MS) * CRM_LOOP_INTERVAL_MS
+  if (target !== undefined && world.nowMs < nextLoopAtMs) return scheduleStepAt(world, cluster, nextLoopAtMs)
+  service.requestedTarget = undefined
   if (target === undefined) return
   if (!isDrained) service.maintenanceNode = undefined
   service.target = target.name
@@ -166,15 +168,15 @@ function beginMigration(world: World, cluster: Cluster, master: Node, service: S
  */
 function applyRequestedState(world: World, cluster: Cluster, master: Node, service: Service, guest: Guest): boolean {
   const { requested, state } = service
-  const isRequested =
+  const isInRequestedState =
     requested === 'ignored' || requested === 'started'
       ? state === requested
       : state !== 'started' && state !== 'ignored'
-  const mayObey = state === 'started' || state === 'stopped' || state === 'ignored' || requested === 'ignored'
-  if (cluster.ha.armed !== 'armed' || isRequested || !mayObey) return false
-  const roundMs = Math.ceil(world.nowMs / CRM_ROUND_MS) * CRM_ROUND_MS
-  if (world.nowMs < roundMs) {
-    scheduleStepAt(world, cluster, roundMs)
+  const canTransition = state === 'started' || state === 'stopped' || state === 'ignored' || requested === 'ignored'
+  if (cluster.ha.armed !== 'armed' || isInRequestedState || !canTransition) return false
+  const nextLoopAtMs = Math.ceil(world.nowMs / CRM_LOOP_INTERVAL_MS) * CRM_LOOP_INTERVAL_MS
+  if (world.nowMs < nextLoopAtMs) {
+    scheduleStepAt(world, cluster, nextLoopAtMs)
     return true
   }
   if (requested === 'stopped' || requested === 'disabled') {
@@ -190,23 +192,25 @@ function endMigration(world: World, cluster: Cluster, master: Node, service: Ser
   setServiceState(world, cluster, master, service, 'started')
 }
 
-function migrationTarget(cluster: Cluster, service: Service): Node | undefined {
+function findMigrationTarget(cluster: Cluster, service: Service): Node | undefined {
   return cluster.nodes.find((node) => node.name === service.target && canRunGuests(node))
 }
 
 /** Returns the online node with the fewest services, or the first such node if there is a tie. */
-function leastLoadedNode(cluster: Cluster, isAllowed: (node: string) => boolean): Node | undefined {
+function findLeastLoadedNode(cluster: Cluster, isAllowed: (node: string) => boolean): Node | undefined {
   let best: Node | undefined
-  const count = (node: Node) => cluster.ha.services.filter((service) => service.node === node.name).length
+  const countServices = (node: Node) => cluster.ha.services.filter((service) => service.node === node.name).length
   for (const node of cluster.nodes) {
-    const may = node.running && node.quorate && cluster.ha.nodeStates[node.name] === 'online' && isNodeHealthy(node)
-    if (may && isAllowed(node.name) && (best === undefined || count(node) < count(best))) best = node
+    const isEligible =
+      node.running && node.quorate && cluster.ha.nodeStates[node.name] === 'online' && isNodeHealthy(node)
+    if (isEligible && isAllowed(node.name) && (best === undefined || countServices(node) < countServices(best)))
+      best = node
   }
   return best
 }
 
-function isNodeHealthy({ muxStopped, stopping }: Node): boolean {
-  return !muxStopped && stopping === undefined
+function isNodeHealthy({ watchdogMuxStopped, stopping }: Node): boolean {
+  return !watchdogMuxStopped && stopping === undefined
 }
 
 function completeDisarming(world: World, cluster: Cluster, master: Node): void {
@@ -214,8 +218,8 @@ function completeDisarming(world: World, cluster: Cluster, master: Node): void {
   if (ha.armed !== 'disarming') return
   // Disarming is deferred while a service is being fenced, recovered or migrated.
   if (ha.services.some(({ state }) => ['fence', 'recovery', 'migrate'].includes(state))) return
-  const doneMs = ha.armedSinceMs + CRM_ROUND_MS
-  if (world.nowMs < doneMs) return scheduleStepAt(world, cluster, doneMs)
+  const doneAtMs = ha.armedSinceMs + CRM_LOOP_INTERVAL_MS
+  if (world.nowMs < doneAtMs) return scheduleStepAt(world, cluster, doneAtMs)
   if (cluster.nodes.some(({ lrm, running, quorate }) => running && quorate && lrm.state === 'active')) return
   ha.armed = 'disarmed'
   ha.armedSinceMs = world.nowMs
@@ -229,13 +233,13 @@ function completeDisarming(world: World, cluster: Cluster, master: Node): void {
 
 function setNodeState(world: World, cluster: Cluster, master: Node, node: Node, state: NodeState): void {
   const { ha } = cluster
-  const before = ha.nodeStates[node.name] ?? 'online'
+  const previousState = ha.nodeStates[node.name] ?? 'online'
   appendJournal(
     world,
     cluster,
     master,
     'pve-ha-crm',
-    `node '${node.name}': state changed from '${before}' => '${state}'`,
+    `node '${node.name}': state changed from '${previousState}' => '${state}'`,
   )
   ha.nodeStates[node.name] = state
   if (state === 'unknown') ha.unknownSinceMs[node.name] = world.nowMs
@@ -249,8 +253,8 @@ export function setServiceState(
   service: Service,
   state: ServiceState,
 ): void {
-  const where = state === 'started' ? `  (node = ${service.node})` : ''
-  const change = `state changed from '${service.state}' to '${state}'${where}`
+  const nodeSuffix = state === 'started' ? `  (node = ${service.node})` : ''
+  const change = `state changed from '${service.state}' to '${state}'${nodeSuffix}`
   appendJournal(world, cluster, master, 'pve-ha-crm', `service '${service.sid}': ${change}`)
   service.state = state
   service.sinceMs = world.nowMs

@@ -1,4 +1,4 @@
-import { actionDone, actionRefused, type LabActionResult } from '../actions.ts'
+import { actionRefused, actionSucceeded, type LabActionResult } from '../actions.ts'
 import type { World } from '../types.ts'
 import type { Cluster } from './types.ts'
 
@@ -12,7 +12,7 @@ export function disarmHa(world: World, cluster: Cluster, mode: 'freeze' | 'ignor
   ha.armed = ha.services.length === 0 ? 'disarmed' : 'disarming'
   ha.mode = mode
   ha.armedSinceMs = world.nowMs
-  return actionDone(`HA in cluster ${cluster.name} is being disarmed (${mode})`)
+  return actionSucceeded(`HA in cluster ${cluster.name} is being disarmed (${mode})`)
 }
 
 export function armHa(world: World, cluster: Cluster): LabActionResult {
@@ -24,5 +24,5 @@ export function armHa(world: World, cluster: Cluster): LabActionResult {
   for (const service of ha.services) {
     if (service.state === 'ignored' && service.requested !== 'ignored') service.state = service.requested
   }
-  return actionDone(`HA in cluster ${cluster.name} is armed`)
+  return actionSucceeded(`HA in cluster ${cluster.name} is armed`)
 }

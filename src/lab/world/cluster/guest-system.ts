@@ -1,14 +1,14 @@
-import { actionDone, actionRefused, type LabActionResult } from '../actions.ts'
+import { actionRefused, actionSucceeded, type LabActionResult } from '../actions.ts'
 import type { World } from '../types.ts'
 import { appendJournal } from './journal.ts'
-import { scheduleStepAt } from './touch.ts'
+import { scheduleStepAt } from './schedule.ts'
 import type { Cluster, Guest, GuestSystem } from './types.ts'
 
 const GUEST_BOOT_MS = 20_000
-export const WATCHDOG_TIMEOUT_S = 30
+export const GUEST_WATCHDOG_TIMEOUT_S = 30
 
 /** Returns a guest's system state, creating it on first use and updating it after starts and migrations. */
-export function systemOf(guest: Guest): GuestSystem {
+export function getGuestSystem(guest: Guest): GuestSystem {
   guest.system ??= {
     os: 'debian',
     module: 'loads',
@@ -16,7 +16,7 @@ export function systemOf(guest: Guest): GuestSystem {
     agent: 'running',
     startedMs: guest.sinceMs,
     node: guest.node,
-    processes: 0,
+    processCount: 0,
     boots: 0,
     bootedMs: guest.sinceMs,
     bootedByWatchdog: false,
@@ -24,7 +24,7 @@ export function systemOf(guest: Guest): GuestSystem {
   }
   const { system } = guest
   const restarted = system.startedMs !== guest.sinceMs
-  if (restarted || system.node !== guest.node) system.processes += 1
+  if (restarted || system.node !== guest.node) system.processCount += 1
   system.node = guest.node
   if (!restarted) return system
   if (system.pending !== undefined) guest.watchdog = system.pending.watchdog
@@ -33,7 +33,7 @@ export function systemOf(guest: Guest): GuestSystem {
 }
 
 export function hasWatchdogDriver(guest: Guest): boolean {
-  const { module, os } = systemOf(guest)
+  const { module, os } = getGuestSystem(guest)
   return module === 'loads' && os !== 'mswindows' && guest.watchdog?.includes('ib700') === false
 }
 
@@ -41,19 +41,19 @@ export function hasWatchdogDriver(guest: Guest): boolean {
 export function hangGuest(world: World, guest: Guest, panicS = 0): LabActionResult {
   if (guest.type !== 'qemu' || !guest.running)
     return actionRefused('not-possible-now', `${guest.id} is not a running VM`)
-  const system = systemOf(guest)
+  const system = getGuestSystem(guest)
   const isArmed = hasWatchdogDriver(guest) && system.feeder !== undefined
   system.frozen ??= {
     sinceMs: world.nowMs,
-    expiresMs: isArmed ? world.nowMs + WATCHDOG_TIMEOUT_S * 1000 : undefined,
-    rebootsMs: panicS > 0 ? world.nowMs + panicS * 1000 : undefined,
+    expiresMs: isArmed ? world.nowMs + GUEST_WATCHDOG_TIMEOUT_S * 1000 : undefined,
+    rebootsAtMs: panicS > 0 ? world.nowMs + panicS * 1000 : undefined,
   }
-  return actionDone(`${guest.id} hangs${isArmed ? `; its watchdog expires in ${WATCHDOG_TIMEOUT_S} s` : ''}`)
+  return actionSucceeded(`${guest.id} hangs${isArmed ? `; its watchdog expires in ${GUEST_WATCHDOG_TIMEOUT_S} s` : ''}`)
 }
 
 /** Resets a VM. The QEMU process keeps its PID and uptime, and sends the RESET event more than once. */
 export function resetGuest(world: World, cluster: Cluster, guest: Guest, byWatchdog = false): void {
-  const system = systemOf(guest)
+  const system = getGuestSystem(guest)
   system.frozen = { sinceMs: system.frozen?.sinceMs ?? world.nowMs, upMs: world.nowMs + GUEST_BOOT_MS }
   system.bootedByWatchdog = byWatchdog
   // If a VM is reset after an internal error or a panic, QEMU leaves it paused until it is resumed.
@@ -68,13 +68,13 @@ export function stepGuestSystems(world: World, cluster: Cluster): void {
     return atMs !== undefined && atMs <= world.nowMs
   }
   for (const guest of cluster.guests) {
-    const system = guest.system && systemOf(guest)
+    const system = guest.system && getGuestSystem(guest)
     const frozen = system?.frozen
     if (system === undefined || frozen === undefined || system.halted !== undefined) continue
     if (isDue(frozen.expiresMs)) {
       frozen.expiresMs = undefined
       runWatchdogAction(world, cluster, guest)
-    } else if (isDue(frozen.rebootsMs)) resetGuest(world, cluster, guest)
+    } else if (isDue(frozen.rebootsAtMs)) resetGuest(world, cluster, guest)
     else if (isDue(frozen.upMs))
       Object.assign(system, { frozen: undefined, boots: system.boots + 1, bootedMs: world.nowMs })
   }
@@ -88,7 +88,7 @@ function runWatchdogAction(world: World, cluster: Cluster, guest: Guest): void {
   cluster.changed = true
   const action = /action=(\w+)/.exec(guest.watchdog ?? '')?.[1] ?? 'reset'
   if (action === 'reset') resetGuest(world, cluster, guest, true)
-  if (action === 'pause') systemOf(guest).halted = 'watchdog'
+  if (action === 'pause') getGuestSystem(guest).halted = 'watchdog'
   if (action === 'poweroff') Object.assign(guest, { running: false, sinceMs: world.nowMs })
 }
 

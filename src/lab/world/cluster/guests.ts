@@ -1,9 +1,9 @@
 import type { World } from '../types.ts'
-import { handleFailedStart, missingOnNode } from './ha-recovery.ts'
+import { findMissingResourceError, handleFailedStart } from './ha-recovery.ts'
 import { appendJournal } from './journal.ts'
+import { scheduleStepAt } from './schedule.ts'
 import { isStorageActive } from './storage.ts'
 import { addTask } from './tasks.ts'
-import { scheduleStepAt } from './touch.ts'
 import type { Cluster, Guest, Node } from './types.ts'
 
 /** The delay before a booted node begins to start its onboot guests, one after the other. */
@@ -27,21 +27,21 @@ export function stepGuests(world: World, cluster: Cluster): void {
  * HA-managed guests are skipped.
  */
 function startOnbootGuests(world: World, cluster: Cluster, node: Node): void {
-  if (!canRunGuests(node) || !node.quorate || node.autostarted === node.bootCount) return
+  if (!canRunGuests(node) || !node.quorate || node.lastAutostartBoot === node.bootCount) return
   const atMs = Math.max(node.bootedMs, node.quorumSinceMs) + AUTOSTART_DELAY_MS
   if (world.nowMs < atMs) return scheduleStepAt(world, cluster, atMs)
-  node.autostarted = node.bootCount
-  const waiting = cluster.guests
+  node.lastAutostartBoot = node.bootCount
+  const onbootGuests = cluster.guests
     .filter((guest) => guest.node === node.name && guest.onboot && !guest.template && !isHaManaged(cluster, guest))
-    .toSorted((a, b) => startupOrder(a) - startupOrder(b) || a.vmid - b.vmid)
+    .toSorted((a, b) => parseStartupOrder(a) - parseStartupOrder(b) || a.vmid - b.vmid)
   const lines: string[] = []
-  waiting.forEach((guest, index) => {
+  onbootGuests.forEach((guest, index) => {
     if (guest.running) return
     guest.startsAtMs = world.nowMs + GUEST_START_MS + index * AUTOSTART_SPACING_MS
     guest.startsWithNode = true
     lines.push(`Starting ${guestLabel(guest)}`)
   })
-  const forMs = GUEST_START_MS + waiting.length * AUTOSTART_SPACING_MS
+  const forMs = GUEST_START_MS + onbootGuests.length * AUTOSTART_SPACING_MS
   addTask(world, cluster, { node: node.name, type: 'startall', id: '', forMs, lines })
   cluster.changed = true
 }
@@ -53,7 +53,7 @@ export function canRunGuests(node: Node | undefined): node is Node {
   return node?.running === true && node.stopping === undefined
 }
 
-function startupOrder(guest: Guest): number {
+function parseStartupOrder(guest: Guest): number {
   const order = /(?:^|,)order=(\d+)/.exec(guest.startup ?? '')?.[1]
   return order === undefined ? Number.MAX_SAFE_INTEGER : Number(order)
 }
@@ -65,7 +65,7 @@ export function isHaManaged(cluster: Cluster, guest: Guest): boolean {
 }
 
 function startIfHaRequests(world: World, cluster: Cluster, guest: Guest): void {
-  const service = cluster.ha.services.find((one) => one.guest === guest.id)
+  const service = cluster.ha.services.find((candidate) => candidate.guest === guest.id)
   if (service?.state !== 'started' || service.requested !== 'started') return
   if (guest.running || guest.startsAtMs !== undefined) return
   const node = cluster.nodes.find(({ name }) => name === guest.node)
@@ -78,18 +78,25 @@ function completeGuestStart(world: World, cluster: Cluster, guest: Guest): void 
   guest.startsAtMs = undefined
   const node = cluster.nodes.find(({ name }) => name === guest.node)
   if (!canRunGuests(node) || guest.running) return
-  const trouble = startErrorOf(world, cluster, node, guest)
+  const startError = findGuestStartError(world, cluster, node, guest)
   const user = isHaManaged(cluster, guest) || guest.startsWithNode ? 'root@pam' : 'watchdog@pve'
   const type = guest.type === 'qemu' ? 'qmstart' : 'vzstart'
-  addTask(world, cluster, { node: node.name, type, id: `${guest.vmid}`, user, forMs: 0, endsAs: trouble ?? 'OK' })
-  if (guest.startsWithNode && trouble !== undefined) {
-    const all = cluster.tasks.findLast((task) => task.type === 'startall' && task.node === node.name)
-    all?.lines.push(`Starting ${guestLabel(guest)} failed: ${trouble}`)
+  addTask(world, cluster, {
+    node: node.name,
+    type,
+    id: `${guest.vmid}`,
+    user,
+    forMs: 0,
+    finalStatus: startError ?? 'OK',
+  })
+  if (guest.startsWithNode && startError !== undefined) {
+    const startAllTask = cluster.tasks.findLast((task) => task.type === 'startall' && task.node === node.name)
+    startAllTask?.lines.push(`Starting ${guestLabel(guest)} failed: ${startError}`)
   }
   guest.startsWithNode = false
   cluster.changed = true
-  const service = cluster.ha.services.find((one) => one.guest === guest.id)
-  if (trouble !== undefined) {
+  const service = cluster.ha.services.find((candidate) => candidate.guest === guest.id)
+  if (startError !== undefined) {
     if (service?.state === 'started') handleFailedStart(world, cluster, service, guest, node)
     return
   }
@@ -99,16 +106,16 @@ function completeGuestStart(world: World, cluster: Cluster, guest: Guest): void 
 }
 
 /** Returns the error of a task that fails because the guest is locked (`check_lock` in PVE/AbstractConfig.pm). */
-export function lockedMessage({ type, lock }: Guest): string {
+export function guestLockedMessage({ type, lock }: Guest): string {
   return `${type === 'qemu' ? 'VM' : 'CT'} is locked (${lock})`
 }
 
 /** Returns the reason why the guest cannot start on this node, or undefined if it can. */
-export function startErrorOf(world: World, cluster: Cluster, node: Node, guest: Guest): string | undefined {
+export function findGuestStartError(world: World, cluster: Cluster, node: Node, guest: Guest): string | undefined {
   // HA starts guests with --skiplock, and a hibernated guest resumes despite its lock.
   if (guest.lock !== undefined && guest.lock !== 'suspended' && !isHaManaged(cluster, guest))
-    return lockedMessage(guest)
+    return guestLockedMessage(guest)
   const storage = cluster.storages.find(({ name }) => name === guest.storage)
   if (storage !== undefined && !isStorageActive(world, storage, node)) return `storage '${storage.name}' is not online`
-  return missingOnNode(cluster, node, guest)
+  return findMissingResourceError(cluster, node, guest)
 }

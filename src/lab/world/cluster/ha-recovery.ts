@@ -8,7 +8,7 @@ import type { Cluster, Guest, Node, Service } from './types.ts'
 // start there.
 
 /** Returns the guest and all guests that are tied to it by positive affinity rules, directly or transitively. */
-function companionsOf({ haRules }: Cluster, vmid: number): Set<number> {
+function findAffinityGroup({ haRules }: Cluster, vmid: number): Set<number> {
   const found = new Set([vmid])
   for (const member of found) {
     for (const { affinity, vmids } of haRules) {
@@ -19,51 +19,65 @@ function companionsOf({ haRules }: Cluster, vmid: number): Set<number> {
 }
 
 /** Returns the priority of a node for the given guests, or undefined if a strict rule excludes the node. */
-function priorityOf(cluster: Cluster, vmids: ReadonlySet<number>, node: string): number | undefined {
-  const rule = cluster.haRules.find((each) => each.nodes !== undefined && each.vmids.some((vmid) => vmids.has(vmid)))
+function getNodePriority(cluster: Cluster, vmids: ReadonlySet<number>, node: string): number | undefined {
+  const rule = cluster.haRules.find(
+    (candidate) => candidate.nodes !== undefined && candidate.vmids.some((vmid) => vmids.has(vmid)),
+  )
   if (rule === undefined) return 0
   return rule.nodes?.[node] ?? (rule.strict === true ? undefined : -1)
 }
 
-function nodeUsedBy({ ha }: Cluster, guest: Guest): string | undefined {
-  const service = ha.services.find((each) => each.guest === guest.id)
+function findActiveServiceNode({ ha }: Cluster, guest: Guest): string | undefined {
+  const service = ha.services.find((candidate) => candidate.guest === guest.id)
   return service === undefined || ['stopped', 'disabled', 'ignored'].includes(service.state) ? undefined : service.node
 }
 
-function scoreOf(cluster: Cluster, { name }: Node): number {
-  const isManaged = ({ id }: Guest) => cluster.ha.services.some((each) => each.guest === id && each.state !== 'ignored')
+function computeNodeScore(cluster: Cluster, { name }: Node): number {
+  const isManaged = ({ id }: Guest) =>
+    cluster.ha.services.some((candidate) => candidate.guest === id && candidate.state !== 'ignored')
   // Since pve-ha-manager 5.1.2, running guests that HA does not manage also count towards the score.
-  const counts = (guest: Guest) =>
-    isManaged(guest) ? nodeUsedBy(cluster, guest) === name : cluster.disarmsHa && guest.running && guest.node === name
-  return cluster.guests.filter(counts).length
+  const isCounted = (guest: Guest) =>
+    isManaged(guest)
+      ? findActiveServiceNode(cluster, guest) === name
+      : cluster.disarmsHa && guest.running && guest.node === name
+  return cluster.guests.filter(isCounted).length
 }
 
 /** Chooses the node on which to recover a guest. `tried` lists the nodes on which the guest has failed to start. */
 export function selectRecoveryNode(cluster: Cluster, guest: Guest, tried: readonly string[] = []): Node | undefined {
-  const companions = companionsOf(cluster, guest.vmid)
-  let best = Number.NEGATIVE_INFINITY
+  const affinityGroup = findAffinityGroup(cluster, guest.vmid)
+  let bestPriority = Number.NEGATIVE_INFINITY
   let nodes: Node[] = []
   for (const node of cluster.nodes) {
     const isOnline = node.running && node.quorate && cluster.ha.nodeStates[node.name] === 'online'
-    const priority = priorityOf(cluster, companions, node.name)
-    if (!isOnline || node.muxStopped || node.stopping !== undefined || priority === undefined || priority < best)
+    const priority = getNodePriority(cluster, affinityGroup, node.name)
+    if (
+      !isOnline ||
+      node.watchdogMuxStopped ||
+      node.stopping !== undefined ||
+      priority === undefined ||
+      priority < bestPriority
+    )
       continue
-    nodes = priority > best ? [node] : [...nodes, node]
-    best = priority
+    nodes = priority > bestPriority ? [node] : [...nodes, node]
+    bestPriority = priority
   }
-  const avoided = cluster.haRules
-    .filter(({ affinity, vmids }) => affinity === 'negative' && vmids.some((vmid) => companions.has(vmid)))
-    .flatMap(({ vmids }) => vmids.filter((vmid) => !companions.has(vmid)))
-    .flatMap((vmid) => [...companionsOf(cluster, vmid)])
-  const countOn = (node: Node, isMeant: (vmid: number) => boolean) =>
-    cluster.guests.filter((other) => other !== guest && isMeant(other.vmid) && nodeUsedBy(cluster, other) === node.name)
-      .length
-  const companionsOn = (node: Node) => countOn(node, (vmid) => companions.has(vmid))
+  const antiAffinityVmids = cluster.haRules
+    .filter(({ affinity, vmids }) => affinity === 'negative' && vmids.some((vmid) => affinityGroup.has(vmid)))
+    .flatMap(({ vmids }) => vmids.filter((vmid) => !affinityGroup.has(vmid)))
+    .flatMap((vmid) => [...findAffinityGroup(cluster, vmid)])
+  const countGuests = (node: Node, matches: (vmid: number) => boolean) =>
+    cluster.guests.filter(
+      (other) => other !== guest && matches(other.vmid) && findActiveServiceNode(cluster, other) === node.name,
+    ).length
+  const countGroupMembers = (node: Node) => countGuests(node, (vmid) => affinityGroup.has(vmid))
   return nodes
-    .filter((node) => !tried.includes(node.name) && countOn(node, (vmid) => avoided.includes(vmid)) === 0)
+    .filter((node) => !tried.includes(node.name) && countGuests(node, (vmid) => antiAffinityVmids.includes(vmid)) === 0)
     .sort(
       (a, b) =>
-        companionsOn(b) - companionsOn(a) || scoreOf(cluster, a) - scoreOf(cluster, b) || (a.name < b.name ? -1 : 1),
+        countGroupMembers(b) - countGroupMembers(a) ||
+        computeNodeScore(cluster, a) - computeNodeScore(cluster, b) ||
+        (a.name < b.name ? -1 : 1),
     )[0]
 }
 
@@ -71,9 +85,9 @@ export function selectRecoveryNode(cluster: Cluster, guest: Guest, tried: readon
  * Moves a guest's configuration from its fenced node to `target`. A local disk stays on the old node unless it is
  * replicated to `target`.
  */
-export function stealGuest(cluster: Cluster, service: Service, guest: Guest, target: Node): void {
+export function moveFencedGuest(cluster: Cluster, service: Service, guest: Guest, target: Node): void {
   const storage = cluster.storages.find(({ name }) => name === guest.storage)
-  const job = cluster.replications.find((each) => each.guest === guest.id && each.target === target.name)
+  const job = cluster.replications.find((candidate) => candidate.guest === guest.id && candidate.target === target.name)
   if (job !== undefined && storage?.type === 'zfspool') Object.assign(job, { target: guest.node })
   else if (storage?.shared !== true) guest.diskNode ??= guest.node
   guest.deviceNode ??= guest.node
@@ -82,7 +96,7 @@ export function stealGuest(cluster: Cluster, service: Service, guest: Guest, tar
 }
 
 /** Returns the start error if the node lacks something that the guest needs, or undefined if nothing is missing. */
-export function missingOnNode(cluster: Cluster, node: Node, guest: Guest): string | undefined {
+export function findMissingResourceError(cluster: Cluster, node: Node, guest: Guest): string | undefined {
   const storage = cluster.storages.find(({ name }) => name === guest.storage)
   if ((guest.diskNode ?? node.name) !== node.name)
     return `volume '${guest.storage}:vm-${guest.vmid}-disk-0' does not exist`
@@ -131,19 +145,23 @@ export function handleFailedStart(world: World, cluster: Cluster, service: Servi
 }
 
 /** The first three nodes are Ceph's monitors, and every node has an OSD. */
-export const cephMonitorsOf = ({ nodes }: Cluster) => nodes.slice(0, 3)
+export const getCephMonitorNodes = ({ nodes }: Cluster) => nodes.slice(0, 3)
 
 /** Reports whether Ceph has a quorum, and every placement group has enough copies. */
 export function isCephWritable(cluster: Cluster): boolean {
   const { nodes, cephPool } = cluster
-  const runningOf = (those: readonly Node[]) => those.filter(({ running }) => running).length
-  const monitors = cephMonitorsOf(cluster)
+  const countRunning = (members: readonly Node[]) => members.filter(({ running }) => running).length
+  const monitors = getCephMonitorNodes(cluster)
   // Assume that there are enough placement groups to use every combination of hosts.
-  const groups = combinationsOf(nodes, Math.min(cephPool.size, nodes.length))
-  return runningOf(monitors) > monitors.length / 2 && groups.every((group) => runningOf(group) >= cephPool.minSize)
+  const groups = listCombinations(nodes, Math.min(cephPool.size, nodes.length))
+  return (
+    countRunning(monitors) > monitors.length / 2 && groups.every((group) => countRunning(group) >= cephPool.minSize)
+  )
 }
 
-function combinationsOf(nodes: readonly Node[], size: number): Node[][] {
+function listCombinations(nodes: readonly Node[], size: number): Node[][] {
   if (size === 0) return [[]]
-  return nodes.flatMap((node, at) => combinationsOf(nodes.slice(at + 1), size - 1).map((rest) => [node, ...rest]))
+  return nodes.flatMap((node, index) =>
+    listCombinations(nodes.slice(index + 1), size - 1).map((rest) => [node, ...rest]),
+  )
 }

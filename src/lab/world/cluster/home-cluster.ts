@@ -3,7 +3,7 @@ import type { WorldSpec } from '../spec.ts'
 import type { ClusterSpec } from './spec.ts'
 
 /** Returns a typical home cluster with four nodes, a QDevice, a few guests and shared storage on the NAS. */
-export function homeCluster(): ClusterSpec {
+export function homeClusterSpec(): ClusterSpec {
   return {
     name: 'main',
     qdevice: { algorithm: 'ffsplit', host: '10.99.0.9' },
@@ -38,7 +38,7 @@ export function homeCluster(): ClusterSpec {
 
 /** Returns the home lab with its Proxmox cluster. */
 export function homeLabWithCluster(): WorldSpec {
-  return { ...homeLab(), clusters: [homeCluster()] }
+  return { ...homeLab(), clusters: [homeClusterSpec()] }
 }
 
 /** Returns the home lab with its cluster and a UPS whose battery lasts about half an hour. */

@@ -36,14 +36,14 @@ export function appendJournal(
   text: string,
   atMs = world.nowMs,
 ): void {
-  if (!cluster.keepsJournals) return
+  if (!cluster.journalsEnabled) return
   const boot = node.boots.at(-1)
   if (boot === undefined || boot.endMs !== undefined) return
   const pid = DAEMON_PIDS[who]
-  const last = boot.lines.at(-1)?.atMs ?? boot.startMs
+  const lastLineAtMs = boot.lines.at(-1)?.atMs ?? boot.startMs
   node.lineCount += 1
-  const from = pid === undefined ? who : `${who}[${pid}]`
-  boot.lines.push({ serial: node.lineCount, atMs: Math.max(last, atMs), who: from, text })
+  const taggedSource = pid === undefined ? who : `${who}[${pid}]`
+  boot.lines.push({ serial: node.lineCount, atMs: Math.max(lastLineAtMs, atMs), who: taggedSource, text })
   if (boot.lines.length > MAX_LINES) boot.lines.splice(0, boot.lines.length - MAX_LINES)
 }
 
@@ -55,7 +55,7 @@ export function syncJournal(world: World, node: Node): void {
 
 export function beginBoot(cluster: Cluster, node: Node, startMs: number): void {
   node.bootCount += 1
-  const id = bootId(`${cluster.name}/${node.name}`, node.bootCount)
+  const id = generateBootId(`${cluster.name}/${node.name}`, node.bootCount)
   node.boots.push({ id, number: node.bootCount, startMs, endMs: undefined, lines: [], syncedMs: startMs })
   if (node.boots.length > MAX_BOOTS) node.boots.shift()
 }
@@ -68,8 +68,8 @@ export function endBoot(world: World, node: Node, abrupt: boolean): void {
   if (boot === undefined || boot.endMs !== undefined) return
   boot.endMs = world.nowMs
   if (!abrupt) return
-  const keptMs = Math.max(boot.syncedMs, world.nowMs - UNSYNCED_WINDOW_MS)
-  while ((boot.lines.at(-1)?.atMs ?? 0) > keptMs) boot.lines.pop()
+  const persistedUntilMs = Math.max(boot.syncedMs, world.nowMs - UNSYNCED_WINDOW_MS)
+  while ((boot.lines.at(-1)?.atMs ?? 0) > persistedUntilMs) boot.lines.pop()
 }
 
 export function currentBoot(node: Node): Boot | undefined {
@@ -77,16 +77,16 @@ export function currentBoot(node: Node): Boot | undefined {
 }
 
 /** Returns a deterministic boot ID of 32 hex digits. */
-export function bootId(name: string, number: number): string {
+export function generateBootId(name: string, number: number): string {
   let id = ''
-  for (let part = 0; part < 4; part += 1) id += hash(`${name}#${number}#${part}`).toString(16).padStart(8, '0')
+  for (let part = 0; part < 4; part += 1) id += fnvHash(`${name}#${number}#${part}`).toString(16).padStart(8, '0')
   return id
 }
 
 /**
  * Returns a 32-bit FNV-1a hash with a final mixing step. The lab uses it instead of randomness, to stay deterministic.
  */
-export function hash(text: string): number {
+export function fnvHash(text: string): number {
   let value = 0x811c9dc5
   for (let index = 0; index < text.length; index += 1) {
     value = Math.imul(value ^ text.charCodeAt(index), 0x01000193)

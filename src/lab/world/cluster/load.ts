@@ -1,4 +1,4 @@
-import { hash } from './journal.ts'
+import { fnvHash } from './journal.ts'
 
 const DAY_SECONDS = 86_400
 const MINUTE_SECONDS = 60
@@ -7,13 +7,13 @@ const MINUTE_SECONDS = 60
  * Returns a deterministic load between 0 and 1 for the given time in seconds. The load follows a daily sine wave with
  * some noise.
  */
-export function loadAt(name: string, atS: number): number {
-  const wave = Math.sin((2 * Math.PI * atS) / DAY_SECONDS + (hash(name) % 628) / 100)
-  const noise = (hash(`${name}@${Math.floor(atS / MINUTE_SECONDS)}`) % 1000) / 1000
+export function simulateLoad(name: string, atS: number): number {
+  const wave = Math.sin((2 * Math.PI * atS) / DAY_SECONDS + (fnvHash(name) % 628) / 100)
+  const noise = (fnvHash(`${name}@${Math.floor(atS / MINUTE_SECONDS)}`) % 1000) / 1000
   return 0.05 + 0.15 * (1 + wave) + 0.15 * noise
 }
 
 /** Returns a deterministic byte counter that grows linearly with uptime. */
-export function byteCounterAt(name: string, uptimeS: number): number {
-  return Math.floor(Math.max(0, uptimeS) * (20_000 + (hash(name) % 80_000)))
+export function simulateByteCounter(name: string, uptimeS: number): number {
+  return Math.floor(Math.max(0, uptimeS) * (20_000 + (fnvHash(name) % 80_000)))
 }

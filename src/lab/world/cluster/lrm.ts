@@ -2,14 +2,14 @@ import { bootHost } from '../hosts.ts'
 import type { World } from '../types.ts'
 import { appendJournal, LRM_PID, syncJournal } from './journal.ts'
 import { LEAVE_DELAY_MS } from './membership.ts'
-import { scheduleStepAt } from './touch.ts'
+import { scheduleStepAt } from './schedule.ts'
 import type { Cluster, LrmState, Node } from './types.ts'
 
 /**
  * The loop interval of the local resource manager (LRM), and the idle time after which it releases its lock and its
  * watchdog.
  */
-export const LRM_ROUND_MS = 5_000
+export const LRM_LOOP_INTERVAL_MS = 5_000
 export const LRM_IDLE_TIMEOUT_MS = 600_000
 /** A node's HA agent lock expires this long after it was last renewed. */
 export const AGENT_LOCK_TIMEOUT_MS = 120_000
@@ -34,14 +34,14 @@ export function stepLrms(world: World, cluster: Cluster): void {
 
 function updateLrmState(world: World, cluster: Cluster, node: Node): void {
   const { lrm } = node
-  if (node.muxStopped) return
+  if (node.watchdogMuxStopped) return
   switch (lrm.state) {
     case 'active':
       return stepActiveLrm(world, cluster, node)
     case 'lost_agent_lock':
       if (!node.quorate) return
-      lrm.starvedSinceMs = undefined
-      lrm.fenceWords = 0
+      lrm.watchdogUnfedSinceMs = undefined
+      lrm.fenceCountdownStep = 0
       return setLrmState(world, cluster, node, 'active')
     default:
       return stepIdleLrm(world, cluster, node)
@@ -53,24 +53,24 @@ function stepActiveLrm(world: World, cluster: Cluster, node: Node): void {
   if (!node.quorate) {
     // Count the watchdog timeout from the moment when the link failed, which is a few seconds before corosync detected
     // the failure.
-    lrm.starvedSinceMs ??= node.quorumSinceMs - LEAVE_DELAY_MS
-    lrm.lockMs = lrm.starvedSinceMs
-    const lostMs = node.quorumSinceMs + LRM_ROUND_MS
-    if (world.nowMs < lostMs) return scheduleStepAt(world, cluster, lostMs)
-    const lost = `lost lock 'ha_agent_${node.name}_lock - cfs lock update failed - Permission denied`
-    appendJournal(world, cluster, node, 'pve-ha-lrm', lost)
+    lrm.watchdogUnfedSinceMs ??= node.quorumSinceMs - LEAVE_DELAY_MS
+    lrm.lockMs = lrm.watchdogUnfedSinceMs
+    const lockLostAtMs = node.quorumSinceMs + LRM_LOOP_INTERVAL_MS
+    if (world.nowMs < lockLostAtMs) return scheduleStepAt(world, cluster, lockLostAtMs)
+    const message = `lost lock 'ha_agent_${node.name}_lock - cfs lock update failed - Permission denied`
+    appendJournal(world, cluster, node, 'pve-ha-lrm', message)
     return setLrmState(world, cluster, node, 'lost_agent_lock')
   }
-  lrm.starvedSinceMs = undefined
-  lrm.fenceWords = 0
+  lrm.watchdogUnfedSinceMs = undefined
+  lrm.fenceCountdownStep = 0
   if (node.maintenance && !hasActiveServices(cluster, node)) return closeWatchdog(world, cluster, node)
   if (hasManagedServices(cluster, node) && cluster.ha.armed === 'armed') {
-    lrm.waitsSinceMs = undefined
+    lrm.waitingSinceMs = undefined
     return
   }
-  lrm.waitsSinceMs ??= world.nowMs
-  const idleMs = lrm.waitsSinceMs + (cluster.ha.armed === 'armed' ? LRM_IDLE_TIMEOUT_MS : LRM_ROUND_MS)
-  if (world.nowMs < idleMs) return scheduleStepAt(world, cluster, idleMs)
+  lrm.waitingSinceMs ??= world.nowMs
+  const idleAtMs = lrm.waitingSinceMs + (cluster.ha.armed === 'armed' ? LRM_IDLE_TIMEOUT_MS : LRM_LOOP_INTERVAL_MS)
+  if (world.nowMs < idleAtMs) return scheduleStepAt(world, cluster, idleAtMs)
   closeWatchdog(world, cluster, node)
 }
 
@@ -79,7 +79,7 @@ export function closeWatchdog(world: World, cluster: Cluster, node: Node): void 
   const { lrm } = node
   if (lrm.state !== 'active' && lrm.state !== 'lost_agent_lock') return
   appendJournal(world, cluster, node, 'pve-ha-lrm', 'watchdog closed (disabled)')
-  lrm.starvedSinceMs = undefined
+  lrm.watchdogUnfedSinceMs = undefined
   lrm.lockMs = Number.NEGATIVE_INFINITY
   setLrmState(world, cluster, node, 'wait_for_agent_lock')
 }
@@ -87,19 +87,19 @@ export function closeWatchdog(world: World, cluster: Cluster, node: Node): void 
 function stepIdleLrm(world: World, cluster: Cluster, node: Node): void {
   const { lrm } = node
   const { ha } = cluster
-  const may =
+  const canActivate =
     node.stopping === undefined &&
     node.quorate &&
     hasActiveServices(cluster, node) &&
     ha.armed === 'armed' &&
     ha.nodeStates[node.name] === 'online'
-  if (!may || ha.master === undefined) {
-    lrm.waitsSinceMs = undefined
+  if (!canActivate || ha.master === undefined) {
+    lrm.waitingSinceMs = undefined
     return
   }
-  lrm.waitsSinceMs ??= world.nowMs
-  const activeMs = lrm.waitsSinceMs + LRM_ROUND_MS
-  if (world.nowMs < activeMs) return scheduleStepAt(world, cluster, activeMs)
+  lrm.waitingSinceMs ??= world.nowMs
+  const activeAtMs = lrm.waitingSinceMs + LRM_LOOP_INTERVAL_MS
+  if (world.nowMs < activeAtMs) return scheduleStepAt(world, cluster, activeAtMs)
   appendJournal(world, cluster, node, 'pve-ha-lrm', `successfully acquired lock 'ha_agent_${node.name}_lock'`)
   appendJournal(world, cluster, node, 'watchdog-mux', `added new client (PID ${LRM_PID}) to watch`)
   appendJournal(world, cluster, node, 'pve-ha-lrm', 'watchdog active')
@@ -110,7 +110,7 @@ function setLrmState(world: World, cluster: Cluster, node: Node, state: LrmState
   appendJournal(world, cluster, node, 'pve-ha-lrm', `status change ${node.lrm.state} => ${state}`)
   node.lrm.state = state
   node.lrm.sinceMs = world.nowMs
-  node.lrm.waitsSinceMs = undefined
+  node.lrm.waitingSinceMs = undefined
   cluster.changed = true
 }
 
@@ -119,8 +119,8 @@ function setLrmState(world: World, cluster: Cluster, node: Node, state: LrmState
  * (`active_service_count` in PVE/HA/LRM.pm).
  */
 function hasActiveServices(cluster: Cluster, node: Node): boolean {
-  const rests = ['ignored', 'error', 'stopped', 'freeze', 'disabled']
-  return cluster.ha.services.some((service) => service.node === node.name && !rests.includes(service.state))
+  const inactiveStates = ['ignored', 'error', 'stopped', 'freeze', 'disabled']
+  return cluster.ha.services.some((service) => service.node === node.name && !inactiveStates.includes(service.state))
 }
 
 /**
@@ -138,40 +138,40 @@ function hasManagedServices(cluster: Cluster, node: Node): boolean {
 function stepWatchdog(world: World, cluster: Cluster, node: Node): void {
   const { lrm, host } = node
   // softdog runs inside the kernel, so it cannot reset a machine whose kernel has hung.
-  const kernelRuns = host.state === 'up' || host.state === 'wedged' || host.state === 'shutting-down'
-  if (lrm.starvedSinceMs === undefined || !kernelRuns) return
-  const waits = node.muxStopped
+  const isKernelRunning = host.state === 'up' || host.state === 'wedged' || host.state === 'shutting-down'
+  if (lrm.watchdogUnfedSinceMs === undefined || !isKernelRunning) return
+  const delaysMs = node.watchdogMuxStopped
     ? [RESET_AFTER_MUX_STOP_MS]
     : [MUX_WARNING_DELAY_MS, MUX_CLIENT_TIMEOUT_MS, MUX_EXIT_DELAY_MS, WATCHDOG_RESET_DELAY_MS]
   for (;;) {
-    const waitMs = waits[lrm.fenceWords]
-    if (waitMs === undefined) return
-    const atMs = lrm.starvedSinceMs + waitMs
+    const delayMs = delaysMs[lrm.fenceCountdownStep]
+    if (delayMs === undefined) return
+    const atMs = lrm.watchdogUnfedSinceMs + delayMs
     if (world.nowMs < atMs) return scheduleStepAt(world, cluster, atMs)
-    lrm.fenceWords += 1
-    if (lrm.fenceWords === waits.length) return resetNode(world, cluster, node)
-    if (node.running) logWatchdogCountdown(world, cluster, node, lrm.fenceWords)
+    lrm.fenceCountdownStep += 1
+    if (lrm.fenceCountdownStep === delaysMs.length) return resetNode(world, cluster, node)
+    if (node.running) logWatchdogCountdown(world, cluster, node, lrm.fenceCountdownStep)
   }
 }
 
-function logWatchdogCountdown(world: World, cluster: Cluster, node: Node, word: number): void {
-  const old = cluster.version !== '9.2'
-  const client = old ? 'client' : `client (PID ${LRM_PID})`
-  const mux = (text: string) => appendJournal(world, cluster, node, 'watchdog-mux', text)
+function logWatchdogCountdown(world: World, cluster: Cluster, node: Node, step: number): void {
+  const isOldVersion = cluster.version !== '9.2'
+  const client = isOldVersion ? 'client' : `client (PID ${LRM_PID})`
+  const logMux = (text: string) => appendJournal(world, cluster, node, 'watchdog-mux', text)
   // Before Proxmox VE 9, watchdog-mux logs no warning, and its log lines are not synced to disk.
-  if (word === 1 && !old) mux(`${client} watchdog is about to expire`)
-  if (word === 2) mux(`${client} watchdog expired - disable watchdog updates`)
-  if (word === 3) {
-    mux('exit watchdog-mux with active connections')
+  if (step === 1 && !isOldVersion) logMux(`${client} watchdog is about to expire`)
+  if (step === 2) logMux(`${client} watchdog expired - disable watchdog updates`)
+  if (step === 3) {
+    logMux('exit watchdog-mux with active connections')
     appendJournal(world, cluster, node, 'kernel', 'watchdog: watchdog0: watchdog did not stop!')
   }
-  if (!old) syncJournal(world, node)
+  if (!isOldVersion) syncJournal(world, node)
 }
 
 function resetNode(world: World, cluster: Cluster, node: Node): void {
-  node.lrm.starvedSinceMs = undefined
-  node.lrm.fenceWords = 0
-  node.selfFences = (node.selfFences ?? 0) + 1
+  node.lrm.watchdogUnfedSinceMs = undefined
+  node.lrm.fenceCountdownStep = 0
+  node.selfFenceCount = (node.selfFenceCount ?? 0) + 1
   cluster.changed = true
   bootHost(world, node.host)
 }

@@ -1,6 +1,6 @@
 import type { World } from '../types.ts'
 import { appendJournal } from './journal.ts'
-import { scheduleStepAt } from './touch.ts'
+import { scheduleStepAt } from './schedule.ts'
 import type { Cluster, Node, Peer } from './types.ts'
 
 /**
@@ -14,18 +14,18 @@ export const JOIN_DELAY_MS = 3_000
  * Reports whether corosync messages from `peer` reach `node`. This depends on the network of both hosts, and on whether
  * the link between them has been cut.
  */
-export function receivesFrom(cluster: Cluster, node: Node, peer: Node): boolean {
-  if (!node.running || !peer.running || node.host.netCut || peer.host.netCut) return false
+export function canReceiveMessages(cluster: Cluster, node: Node, peer: Node): boolean {
+  if (!node.running || !peer.running || node.host.isNetworkDown || peer.host.isNetworkDown) return false
   return !cluster.cutLinks.has(`${peer.name}>${node.name}`)
 }
 
-export function peerOf(node: Node, name: string): Peer {
-  node.peers[name] ??= { heard: false, heardSinceMs: 0, member: false, lostMs: 0, ranWhenLost: [] }
+export function getOrCreatePeer(node: Node, name: string): Peer {
+  node.peers[name] ??= { heard: false, reachabilityChangedAtMs: 0, member: false, lostMs: 0, lastRunningGuestIds: [] }
   return node.peers[name]
 }
 
 /** Returns the cluster members from this node's point of view, ordered by node ID. A running node includes itself. */
-export function membersOf(cluster: Cluster, node: Node): readonly Node[] {
+export function listVisibleMembers(cluster: Cluster, node: Node): readonly Node[] {
   return cluster.nodes.filter((other) => (other === node ? node.running : node.peers[other.name]?.member === true))
 }
 
@@ -37,37 +37,37 @@ export function membersOf(cluster: Cluster, node: Node): readonly Node[] {
 export function updateMembership(world: World, cluster: Cluster): void {
   for (const node of cluster.nodes) {
     if (!node.running) continue
-    const joined: Node[] = []
-    const left: Node[] = []
+    const joinedNodes: Node[] = []
+    const leftNodes: Node[] = []
     for (const peer of cluster.nodes) {
       if (peer === node) continue
-      const flipped = updatePeer(world, cluster, node, peer)
-      if (flipped) (peerOf(node, peer.name).member ? joined : left).push(peer)
+      const hasChanged = updatePeer(world, cluster, node, peer)
+      if (hasChanged) (getOrCreatePeer(node, peer.name).member ? joinedNodes : leftNodes).push(peer)
     }
-    if (joined.length + left.length > 0) logMembership(world, cluster, node, joined, left)
+    if (joinedNodes.length + leftNodes.length > 0) logMembership(world, cluster, node, joinedNodes, leftNodes)
   }
 }
 
 function updatePeer(world: World, cluster: Cluster, node: Node, peer: Node): boolean {
-  const known = peerOf(node, peer.name)
-  const heard = receivesFrom(cluster, node, peer)
-  if (heard !== known.heard) {
-    known.heard = heard
-    known.heardSinceMs = world.nowMs
+  const peerState = getOrCreatePeer(node, peer.name)
+  const heard = canReceiveMessages(cluster, node, peer)
+  if (heard !== peerState.heard) {
+    peerState.heard = heard
+    peerState.reachabilityChangedAtMs = world.nowMs
   }
-  if (heard === known.member) return false
-  const goodbye = !heard && peer.leftCleanly && !peer.running
-  const flipsMs = known.heardSinceMs + (heard ? JOIN_DELAY_MS : goodbye ? 0 : LEAVE_DELAY_MS)
-  if (world.nowMs < flipsMs) {
-    scheduleStepAt(world, cluster, flipsMs)
+  if (heard === peerState.member) return false
+  const hasLeftCleanly = !heard && peer.leftCleanly && !peer.running
+  const changeAtMs = peerState.reachabilityChangedAtMs + (heard ? JOIN_DELAY_MS : hasLeftCleanly ? 0 : LEAVE_DELAY_MS)
+  if (world.nowMs < changeAtMs) {
+    scheduleStepAt(world, cluster, changeAtMs)
     return false
   }
-  known.member = heard
+  peerState.member = heard
   cluster.changed = true
   if (!heard) {
-    known.lostMs = world.nowMs
-    const onIt = cluster.guests.filter((guest) => guest.node === peer.name && guest.running)
-    known.ranWhenLost = onIt.map(({ id }) => id)
+    peerState.lostMs = world.nowMs
+    const runningGuests = cluster.guests.filter((guest) => guest.node === peer.name && guest.running)
+    peerState.lastRunningGuestIds = runningGuests.map(({ id }) => id)
   }
   return true
 }
@@ -76,29 +76,31 @@ function logMembership(
   world: World,
   cluster: Cluster,
   node: Node,
-  joined: readonly Node[],
-  left: readonly Node[],
+  joinedNodes: readonly Node[],
+  leftNodes: readonly Node[],
 ): void {
-  const report = (text: string, atMs?: number) => appendJournal(world, cluster, node, 'corosync', text, atMs)
-  const ids = (nodes: readonly Node[]) => nodes.map(({ id }) => id).join(' ')
-  cluster.ring += 4
-  for (const { id } of left) report(`  [KNET  ] link: host: ${id} link: 0 is down`, world.nowMs - 5_000)
-  for (const { id } of left) report(`  [KNET  ] host: host: ${id} has no active links`, world.nowMs - 5_000)
-  for (const { id } of joined) report(`  [KNET  ] rx: host: ${id} link: 0 is up`, world.nowMs - 1_000)
-  if (left.length > 0) {
-    const timedOut = 'token timed out (3650ms), waiting 4380ms for consensus.'
-    report('  [TOTEM ] Token has not been received in 2737 ms', world.nowMs - 4_400)
-    report(`  [TOTEM ] A processor failed, forming new configuration: ${timedOut}`, world.nowMs - 4_380)
+  const log = (text: string, atMs?: number) => appendJournal(world, cluster, node, 'corosync', text, atMs)
+  const formatIds = (nodes: readonly Node[]) => nodes.map(({ id }) => id).join(' ')
+  cluster.ringSequence += 4
+  for (const { id } of leftNodes) log(`  [KNET  ] link: host: ${id} link: 0 is down`, world.nowMs - 5_000)
+  for (const { id } of leftNodes) log(`  [KNET  ] host: host: ${id} has no active links`, world.nowMs - 5_000)
+  for (const { id } of joinedNodes) log(`  [KNET  ] rx: host: ${id} link: 0 is up`, world.nowMs - 1_000)
+  if (leftNodes.length > 0) {
+    const timeoutMessage = 'token timed out (3650ms), waiting 4380ms for consensus.'
+    log('  [TOTEM ] Token has not been received in 2737 ms', world.nowMs - 4_400)
+    log(`  [TOTEM ] A processor failed, forming new configuration: ${timeoutMessage}`, world.nowMs - 4_380)
   }
-  const members = membersOf(cluster, node)
-  report(`  [QUORUM] Sync members[${members.length}]: ${ids(members)}`)
-  if (joined.length > 0) report(`  [QUORUM] Sync joined[${joined.length}]: ${ids(joined)}`)
-  if (left.length > 0) report(`  [QUORUM] Sync left[${left.length}]: ${ids(left)}`)
-  const moves = [
-    ...(joined.length === 0 ? [] : [`joined: ${ids(joined)}`]),
-    ...(left.length === 0 ? [] : [`left: ${ids(left)}`]),
+  const members = listVisibleMembers(cluster, node)
+  log(`  [QUORUM] Sync members[${members.length}]: ${formatIds(members)}`)
+  if (joinedNodes.length > 0) log(`  [QUORUM] Sync joined[${joinedNodes.length}]: ${formatIds(joinedNodes)}`)
+  if (leftNodes.length > 0) log(`  [QUORUM] Sync left[${leftNodes.length}]: ${formatIds(leftNodes)}`)
+  const changes = [
+    ...(joinedNodes.length === 0 ? [] : [`joined: ${formatIds(joinedNodes)}`]),
+    ...(leftNodes.length === 0 ? [] : [`left: ${formatIds(leftNodes)}`]),
   ]
-  report(`  [TOTEM ] A new membership (${node.id}.${cluster.ring.toString(16)}) was formed. Members ${moves.join(' ')}`)
-  const failed = left.filter(({ leftCleanly }) => !leftCleanly)
-  if (failed.length > 0) report(`  [TOTEM ] Failed to receive the leave message. failed: ${ids(failed)}`)
+  log(
+    `  [TOTEM ] A new membership (${node.id}.${cluster.ringSequence.toString(16)}) was formed. Members ${changes.join(' ')}`,
+  )
+  const failedNodes = leftNodes.filter(({ leftCleanly }) => !leftCleanly)
+  if (failedNodes.length > 0) log(`  [TOTEM ] Failed to receive the leave message. failed: ${formatIds(failedNodes)}`)
 }

@@ -1,7 +1,7 @@
 import type { World } from '../types.ts'
 import { canRunGuests, GUEST_START_MS } from './guests.ts'
+import { scheduleStepAt } from './schedule.ts'
 import { isStorageActive } from './storage.ts'
-import { scheduleStepAt } from './touch.ts'
 import type { Cluster, Guest, Node, Task } from './types.ts'
 
 export const MIGRATION_DURATION_MS = 20_000
@@ -10,7 +10,7 @@ export const MIGRATION_DURATION_MS = 20_000
  * Returns the reason why a migration would fail, whether HA or a user started it (PVE/QemuMigrate.pm,
  * PVE/LXC/Migrate.pm).
  */
-export function migrationErrorOf(world: World, cluster: Cluster, guest: Guest, target: Node): string | undefined {
+export function findMigrationError(world: World, cluster: Cluster, guest: Guest, target: Node): string | undefined {
   const storage = cluster.storages.find(({ name }) => name === guest.storage)
   if (!canRunGuests(target)) return `Can't connect to destination address using public key`
   if (guest.passthrough) {
@@ -36,11 +36,11 @@ export function migrationErrorOf(world: World, cluster: Cluster, guest: Guest, t
  * Sets the exit status of a migration task. As in Proxmox, the cause of a failure appears only in the task log
  * (PVE/AbstractMigrate.pm).
  */
-function endMigration(task: Task, trouble: string | undefined): void {
+function endMigration(task: Task, error: string | undefined): void {
   task.status = 'OK'
-  if (trouble === undefined) return
-  task.lines.push(`ERROR: ${trouble}`)
-  task.status = trouble.startsWith('online migrate failure') ? 'migration problems' : 'migration aborted'
+  if (error === undefined) return
+  task.lines.push(`ERROR: ${error}`)
+  task.status = error.startsWith('online migrate failure') ? 'migration problems' : 'migration aborted'
 }
 
 /**
@@ -73,7 +73,7 @@ export function stepMigrations(world: World, cluster: Cluster): void {
     cluster.changed = true
     if (task.endMs !== undefined) continue
     task.endMs = world.nowMs
-    endMigration(task, migrationErrorOf(world, cluster, guest, target))
+    endMigration(task, findMigrationError(world, cluster, guest, target))
     guest.lock = undefined
     if (task.status === 'OK') moveGuest(world, cluster, guest, target)
   }

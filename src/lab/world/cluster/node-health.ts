@@ -1,8 +1,8 @@
-import { actionDone, actionRefused, type LabActionResult } from '../actions.ts'
+import { actionRefused, actionSucceeded, type LabActionResult } from '../actions.ts'
 import type { World } from '../types.ts'
 import type { NodeHealthAction } from './cluster-actions.ts'
 import { appendJournal } from './journal.ts'
-import { scheduleStepAt } from './touch.ts'
+import { scheduleStepAt } from './schedule.ts'
 import type { Cluster, Disk, Node, NodeHealth } from './types.ts'
 
 /** Every node has one ZFS mirror of its two spinning disks, and one LVM thin pool on its SSD. */
@@ -10,7 +10,7 @@ export const ZFS_POOL = 'tank'
 export const THIN_POOL = 'data'
 
 /** The services that the API lists (PVE/API2/Services.pm). As in Proxmox, watchdog-mux is not among them. */
-export const SERVICES = [
+export const NODE_SERVICES = [
   'chrony',
   'corosync',
   'cron',
@@ -39,10 +39,10 @@ export const SERVICES = [
 /** smartd repeats its findings at this interval. */
 const SMARTD_INTERVAL_MS = 1_800_000
 /** How long a flapping link stays up, and how long it stays down. */
-const FLAP_MS = 30_000
-const CARD_HANG_MS = 2_000
-const CARD = 'e1000e 0000:00:1f.6 eno1'
-const SCRUB_MS = 3_600_000
+const LINK_FLAP_INTERVAL_MS = 30_000
+const NIC_HANG_LOG_INTERVAL_MS = 2_000
+const NIC_LOG_PREFIX = 'e1000e 0000:00:1f.6 eno1'
+const SCRUB_DURATION_MS = 3_600_000
 
 export function createNodeHealth(): NodeHealth {
   const disk = (name: string, type: Disk['type']): Disk => ({ name, type, condition: 'ok', replacements: 0 })
@@ -58,7 +58,7 @@ export function createNodeHealth(): NodeHealth {
 
 /** Clears the faults that do not survive a reboot. */
 export function clearFaultsAtBoot({ health, host }: Node): void {
-  if (health.nextCardHangMs !== undefined) host.netCut = false
+  if (health.nextCardHangMs !== undefined) host.isNetworkDown = false
   health.nextCardHangMs = undefined
   health.stoppedPools.clear()
   health.stoppedServices.clear()
@@ -73,30 +73,32 @@ export function actOnNodeHealth(world: World, cluster: Cluster, node: Node, acti
   switch (action.kind) {
     case 'service-stop':
     case 'service-start':
-      if (!SERVICES.includes(action.service))
+      if (!NODE_SERVICES.includes(action.service))
         return actionRefused('not-possible-now', `${name} has no service ${action.service}; try pvescheduler`)
       if (action.kind === 'service-stop') health.stoppedServices.add(action.service)
       else health.stoppedServices.delete(action.service)
-      return actionDone(`${action.service} on ${name} ${action.kind === 'service-stop' ? 'has failed' : 'is running'}`)
+      return actionSucceeded(
+        `${action.service} on ${name} ${action.kind === 'service-stop' ? 'has failed' : 'is running'}`,
+      )
     case 'memory-full':
     case 'memory-freed':
       health.memoryFull = action.kind === 'memory-full'
-      return actionDone(`the memory of ${name} is ${health.memoryFull ? '98 % used' : 'back to normal'}`)
+      return actionSucceeded(`the memory of ${name} is ${health.memoryFull ? '98 % used' : 'back to normal'}`)
     case 'root-full':
     case 'root-freed':
       health.rootFull = action.kind === 'root-full'
-      return actionDone(`the root disk of ${name} is ${health.rootFull ? '94 % full' : 'back to normal'}`)
+      return actionSucceeded(`the root disk of ${name} is ${health.rootFull ? '94 % full' : 'back to normal'}`)
     case 'hang-card':
-      node.host.netCut = true
+      node.host.isNetworkDown = true
       health.nextCardHangMs = world.nowMs
-      return actionDone(`the network card of ${name} hangs`)
+      return actionSucceeded(`the network card of ${name} hangs`)
     case 'link-down':
     case 'link-flap':
     case 'link-up':
       if (cluster.nodes.length < 2) return actionRefused('not-possible-now', `${name} has no other node to link to`)
-      health.nextFlapMs = action.kind === 'link-flap' ? world.nowMs + FLAP_MS : undefined
+      health.nextFlapMs = action.kind === 'link-flap' ? world.nowMs + LINK_FLAP_INTERVAL_MS : undefined
       setSecondLink(world, cluster, node, action.kind === 'link-up')
-      return actionDone(
+      return actionSucceeded(
         `corosync link 1 of ${name} is ${action.kind.slice('link-'.length).replace('flap', 'flapping')}`,
       )
   }
@@ -118,15 +120,15 @@ function actOnDisk(
   if (action.kind === 'disk-replace') {
     disk.condition = 'ok'
     disk.replacements += 1
-    const attached =
+    const attachMessage =
       disk.type === 'hdd' ? `sd 1:0:0:0: [${disk.name}] Attached SCSI disk` : 'nvme nvme0: pci function 0000:01:00.0'
-    appendJournal(world, cluster, node, 'kernel', attached)
-    return actionDone(`${label} was replaced`)
+    appendJournal(world, cluster, node, 'kernel', attachMessage)
+    return actionSucceeded(`${label} was replaced`)
   }
   if (action.kind === 'disk-wear') {
     if (disk.type === 'hdd') return actionRefused('not-possible-now', `${label} is not an SSD; try nvme0n1`)
     disk.condition = 'worn'
-    return actionDone(`${label} has 4 % of its life left`)
+    return actionSucceeded(`${label} has 4 % of its life left`)
   }
   disk.condition = action.kind === 'disk-fail' ? 'failed' : 'errors'
   for (const sector of [52_488, 52_496, 91_024]) {
@@ -134,7 +136,7 @@ function actOnDisk(
     appendJournal(world, cluster, node, 'kernel', text)
   }
   node.health.nextSmartdMs = world.nowMs
-  return actionDone(`${label} ${disk.condition === 'failed' ? 'has failed' : 'has read errors'}`)
+  return actionSucceeded(`${label} ${disk.condition === 'failed' ? 'has failed' : 'has read errors'}`)
 }
 
 function actOnPool(
@@ -145,8 +147,8 @@ function actOnPool(
 ): LabActionResult {
   const { health } = node
   const label = `pool ${pool} of ${node.name}`
-  const kernel = (text: string) => appendJournal(world, cluster, node, 'kernel', text)
-  const switchThinPool = (mode: string) => kernel(`device-mapper: thin: 252:4: switching pool to ${mode} mode`)
+  const logKernel = (text: string) => appendJournal(world, cluster, node, 'kernel', text)
+  const switchThinPool = (mode: string) => logKernel(`device-mapper: thin: 252:4: switching pool to ${mode} mode`)
   if (pool !== ZFS_POOL && pool !== THIN_POOL) {
     const pools = `${ZFS_POOL} (ZFS) and ${THIN_POOL} (LVM-thin)`
     return actionRefused('no-such-storage', `${node.name} has no pool ${pool}; its pools are ${pools}`)
@@ -155,24 +157,24 @@ function actOnPool(
     case 'pool-scrub':
     case 'pool-scrub-errors':
       if (pool !== ZFS_POOL) return actionRefused('not-possible-now', `${label} is not a ZFS pool; try ${ZFS_POOL}`)
-      health.scrubEndsMs = world.nowMs + (kind === 'pool-scrub' ? SCRUB_MS : 0)
-      if (kind === 'pool-scrub') return actionDone(`${label} is being scrubbed for an hour`)
+      health.scrubEndsAtMs = world.nowMs + (kind === 'pool-scrub' ? SCRUB_DURATION_MS : 0)
+      if (kind === 'pool-scrub') return actionSucceeded(`${label} is being scrubbed for an hour`)
       health.scrubErrors = 2
-      return actionDone(`a scrub of ${label} has found 2 errors`)
+      return actionSucceeded(`a scrub of ${label} has found 2 errors`)
     case 'pool-metadata-full':
       if (pool !== THIN_POOL) return actionRefused('not-possible-now', `${label} is not a thin pool; try ${THIN_POOL}`)
       health.thinMetadataFull = true
-      return actionDone(`the metadata of ${label} is 93 % full`)
+      return actionSucceeded(`the metadata of ${label} is 93 % full`)
     case 'pool-stop':
       health.stoppedPools.add(pool)
       if (pool === THIN_POOL) switchThinPool('out-of-data-space (queue IO)')
-      else kernel(`WARNING: Pool '${pool}' has encountered an uncorrectable I/O failure and has been suspended.`)
-      return actionDone(`${label} no longer accepts writes`)
+      else logKernel(`WARNING: Pool '${pool}' has encountered an uncorrectable I/O failure and has been suspended.`)
+      return actionSucceeded(`${label} no longer accepts writes`)
     case 'pool-repair':
       if (health.stoppedPools.delete(pool) && pool === THIN_POOL) switchThinPool('write')
       if (pool === THIN_POOL) health.thinMetadataFull = false
       else health.scrubErrors = 0
-      return actionDone(`${label} is repaired`)
+      return actionSucceeded(`${label} is repaired`)
   }
 }
 
@@ -180,12 +182,12 @@ function actOnPool(
 function setSecondLink(world: World, cluster: Cluster, node: Node, isUp: boolean): void {
   if (node.health.secondLinkUp === isUp) return
   node.health.secondLinkUp = isUp
-  const line = ({ id }: Node) =>
+  const formatLine = ({ id }: Node) =>
     isUp ? `  [KNET  ] rx: host: ${id} link: 1 is up` : `  [KNET  ] link: host: ${id} link: 1 is down`
   for (const peer of cluster.nodes) {
     if (peer === node || !peer.health.secondLinkUp) continue
-    appendJournal(world, cluster, node, 'corosync', line(peer))
-    appendJournal(world, cluster, peer, 'corosync', line(node))
+    appendJournal(world, cluster, node, 'corosync', formatLine(peer))
+    appendJournal(world, cluster, peer, 'corosync', formatLine(node))
   }
 }
 
@@ -196,30 +198,30 @@ export function stepNodeHealth(world: World, cluster: Cluster): void {
     if (!node.running) continue
     if (health.nextFlapMs !== undefined && health.nextFlapMs <= world.nowMs) {
       setSecondLink(world, cluster, node, !health.secondLinkUp)
-      health.nextFlapMs = world.nowMs + FLAP_MS
+      health.nextFlapMs = world.nowMs + LINK_FLAP_INTERVAL_MS
     }
     if (health.nextSmartdMs !== undefined && health.nextSmartdMs <= world.nowMs) {
-      const findings = health.disks.flatMap((disk) => smartdFinding(disk) ?? [])
-      for (const finding of findings) appendJournal(world, cluster, node, 'smartd', finding)
-      health.nextSmartdMs = findings.length === 0 ? undefined : world.nowMs + SMARTD_INTERVAL_MS
+      const warnings = health.disks.flatMap((disk) => formatSmartdWarning(disk) ?? [])
+      for (const warning of warnings) appendJournal(world, cluster, node, 'smartd', warning)
+      health.nextSmartdMs = warnings.length === 0 ? undefined : world.nowMs + SMARTD_INTERVAL_MS
     }
-    stepHungCard(world, cluster, node)
+    stepHungNic(world, cluster, node)
     for (const atMs of [health.nextFlapMs, health.nextSmartdMs, health.nextCardHangMs]) {
       if (atMs !== undefined) scheduleStepAt(world, cluster, atMs)
     }
   }
 }
 
-function stepHungCard(world: World, cluster: Cluster, node: Node): void {
+function stepHungNic(world: World, cluster: Cluster, node: Node): void {
   const { health, host } = node
   if (health.nextCardHangMs === undefined || health.nextCardHangMs > world.nowMs) return
-  const text = host.netCut ? 'Detected Hardware Unit Hang:' : 'NIC Link is Up 1000 Mbps Full Duplex'
-  appendJournal(world, cluster, node, 'kernel', `${CARD}: ${text}`)
-  health.nextCardHangMs = host.netCut ? world.nowMs + CARD_HANG_MS : undefined
+  const text = host.isNetworkDown ? 'Detected Hardware Unit Hang:' : 'NIC Link is Up 1000 Mbps Full Duplex'
+  appendJournal(world, cluster, node, 'kernel', `${NIC_LOG_PREFIX}: ${text}`)
+  health.nextCardHangMs = host.isNetworkDown ? world.nowMs + NIC_HANG_LOG_INTERVAL_MS : undefined
 }
 
 /** smartd names an NVMe disk by its controller, such as `/dev/nvme0`. */
-function smartdFinding({ name, type, condition }: Disk): string | undefined {
+function formatSmartdWarning({ name, type, condition }: Disk): string | undefined {
   if (condition === 'errors' && type === 'hdd')
     return `Device: /dev/${name} [SAT], 3 Currently unreadable (pending) sectors`
   if (condition !== 'failed') return undefined

@@ -1,7 +1,7 @@
 import type { World } from '../types.ts'
 import { appendJournal } from './journal.ts'
-import { membersOf } from './membership.ts'
-import { takeClusterSnapshot } from './picture.ts'
+import { listVisibleMembers } from './membership.ts'
+import { takeClusterSnapshot } from './snapshot.ts'
 import type { Cluster, Node } from './types.ts'
 
 /**
@@ -26,22 +26,23 @@ export function neededVotes(cluster: Cluster): number {
  * node's partition.
  */
 export function presentVotes(cluster: Cluster, node: Node): number {
-  const votes = membersOf(cluster, node).reduce((sum, member) => sum + member.votes, 0)
+  const votes = listVisibleMembers(cluster, node).reduce((sum, member) => sum + member.votes, 0)
   return votes + (hasQdeviceVote(cluster, node) ? qdeviceVotes(cluster) : 0)
 }
 
-export function reachesQdevice(cluster: Cluster, node: Node): boolean {
+export function canReachQdevice(cluster: Cluster, node: Node): boolean {
   if (cluster.qdevice?.up !== true || !node.running || node.qdeviceStopped) return false
-  return !node.host.netCut && !cluster.cutLinks.has(`>${node.name}`)
+  return !node.host.isNetworkDown && !cluster.cutLinks.has(`>${node.name}`)
 }
 
 /** The QDevice votes for exactly one partition: the largest, or in a tie the one with the lowest node ID. */
 function hasQdeviceVote(cluster: Cluster, node: Node): boolean {
-  if (!reachesQdevice(cluster, node)) return false
+  if (!canReachQdevice(cluster, node)) return false
   let best: Node | undefined
   for (const other of cluster.nodes) {
-    if (!reachesQdevice(cluster, other)) continue
-    if (best === undefined || membersOf(cluster, other).length > membersOf(cluster, best).length) best = other
+    if (!canReachQdevice(cluster, other)) continue
+    if (best === undefined || listVisibleMembers(cluster, other).length > listVisibleMembers(cluster, best).length)
+      best = other
   }
   if (best === undefined) return false
   return node === best || (node.peers[best.name]?.member === true && best.peers[node.name]?.member === true)
@@ -52,44 +53,44 @@ function hasQdeviceVote(cluster: Cluster, node: Node): boolean {
  * changes to the cluster file system.
  */
 export function updateQuorum(world: World, cluster: Cluster): void {
-  const needed = neededVotes(cluster)
+  const requiredVotes = neededVotes(cluster)
   for (const node of cluster.nodes) {
-    const quorate = node.running && presentVotes(cluster, node) >= needed
+    const quorate = node.running && presentVotes(cluster, node) >= requiredVotes
     if (quorate === node.quorate) continue
     if (!quorate) loseQuorum(world, cluster, node)
     node.quorate = quorate
     node.quorumSinceMs = world.nowMs
     cluster.changed = true
-    if (quorate) node.picture = undefined
+    if (quorate) node.frozenSnapshot = undefined
     if (node.running) logQuorum(world, cluster, node)
   }
 }
 
 function loseQuorum(world: World, cluster: Cluster, node: Node): void {
-  node.picture = takeClusterSnapshot(world, cluster)
-  node.lrm.stampMs = world.nowMs
+  node.frozenSnapshot = takeClusterSnapshot(world, cluster)
+  node.lrm.timestampMs = world.nowMs
 }
 
 function logQuorum(world: World, cluster: Cluster, node: Node): void {
   const component = node.quorate ? 'primary component and will provide service.' : 'non-primary component and will NOT'
-  const rest = node.quorate ? '' : ' provide any services.'
-  const members = membersOf(cluster, node)
+  const suffix = node.quorate ? '' : ' provide any services.'
+  const members = listVisibleMembers(cluster, node)
   const processes = members.map(({ id }) => `${id}/74`).join(', ')
-  const corosync = (text: string) => appendJournal(world, cluster, node, 'corosync', text)
-  const pmxcfs = (text: string) => appendJournal(world, cluster, node, 'pmxcfs', text)
-  corosync(`  [QUORUM] This node is within the ${component}${rest}`)
-  corosync(`  [QUORUM] Members[${members.length}]: ${members.map(({ id }) => id).join(' ')}`)
-  corosync('  [MAIN  ] Completed service synchronization, ready to provide service.')
-  pmxcfs(`[status] notice: node ${node.quorate ? 'has' : 'lost'} quorum`)
-  pmxcfs(`[dcdb] notice: members: ${processes}`)
-  pmxcfs(`[status] notice: members: ${processes}`)
+  const logCorosync = (text: string) => appendJournal(world, cluster, node, 'corosync', text)
+  const logPmxcfs = (text: string) => appendJournal(world, cluster, node, 'pmxcfs', text)
+  logCorosync(`  [QUORUM] This node is within the ${component}${suffix}`)
+  logCorosync(`  [QUORUM] Members[${members.length}]: ${members.map(({ id }) => id).join(' ')}`)
+  logCorosync('  [MAIN  ] Completed service synchronization, ready to provide service.')
+  logPmxcfs(`[status] notice: node ${node.quorate ? 'has' : 'lost'} quorum`)
+  logPmxcfs(`[dcdb] notice: members: ${processes}`)
+  logPmxcfs(`[status] notice: members: ${processes}`)
   if (node.quorate) {
-    pmxcfs('[dcdb] notice: starting data syncronisation')
-    pmxcfs('[dcdb] notice: all data is up to date')
+    logPmxcfs('[dcdb] notice: starting data syncronisation')
+    logPmxcfs('[dcdb] notice: all data is up to date')
     return
   }
-  pmxcfs('[dcdb] crit: received write while not quorate - trigger resync')
-  pmxcfs('[dcdb] crit: leaving CPG group')
+  logPmxcfs('[dcdb] crit: received write while not quorate - trigger resync')
+  logPmxcfs('[dcdb] crit: leaving CPG group')
   if (cluster.ha.master === node.name && cluster.ha.services.length > 0) logManagerLockLost(world, cluster, node)
 }
 
@@ -98,9 +99,9 @@ function logQuorum(world: World, cluster: Cluster, node: Node): void {
  * is not reset.
  */
 function logManagerLockLost(world: World, cluster: Cluster, node: Node): void {
-  const crm = (text: string) => appendJournal(world, cluster, node, 'pve-ha-crm', text)
-  crm("lost lock 'ha_manager_lock - cfs lock update failed - Permission denied")
-  crm('status change master => lost_manager_lock')
-  crm('watchdog closed (disabled)')
-  crm('status change lost_manager_lock => wait_for_quorum')
+  const logCrm = (text: string) => appendJournal(world, cluster, node, 'pve-ha-crm', text)
+  logCrm("lost lock 'ha_manager_lock - cfs lock update failed - Permission denied")
+  logCrm('status change master => lost_manager_lock')
+  logCrm('watchdog closed (disabled)')
+  logCrm('status change lost_manager_lock => wait_for_quorum')
 }

@@ -9,13 +9,13 @@ export function updateReplications(world: World, cluster: Cluster): void {
   for (const job of cluster.replications) {
     if (job.disabled === true) continue
     const healthy = isJobHealthy(cluster, job)
-    if (healthy === (job.brokenSinceMs === undefined)) continue
+    if (healthy === (job.failingSinceMs === undefined)) continue
     if (healthy) {
-      job.brokenSinceMs = undefined
+      job.failingSinceMs = undefined
       job.healthySinceMs = world.nowMs
     } else {
       job.lastSyncMs = replicationRunStatus(world, job).lastSyncMs
-      job.brokenSinceMs = world.nowMs
+      job.failingSinceMs = world.nowMs
     }
   }
 }
@@ -33,11 +33,11 @@ export function replicationRunStatus(world: World, job: Replication) {
   if (job.disabled === true) {
     return { lastSyncMs: job.lastSyncMs, lastTryMs: job.lastSyncMs, nextSyncMs: job.lastSyncMs + everyMs, failures: 0 }
   }
-  if (job.brokenSinceMs === undefined) {
+  if (job.failingSinceMs === undefined) {
     const lastSyncMs = Math.max(job.lastSyncMs, lastRunMs >= job.healthySinceMs ? lastRunMs : Number.NEGATIVE_INFINITY)
     return { lastSyncMs, lastTryMs: lastSyncMs, nextSyncMs: lastRunMs + everyMs, failures: 0 }
   }
-  const failures = Math.max(0, Math.floor((world.nowMs - job.brokenSinceMs) / everyMs) + (job.failing ? 1 : 0))
-  const lastTryMs = failures > 0 ? Math.max(lastRunMs, job.brokenSinceMs) : job.lastSyncMs
+  const failures = Math.max(0, Math.floor((world.nowMs - job.failingSinceMs) / everyMs) + (job.failing ? 1 : 0))
+  const lastTryMs = failures > 0 ? Math.max(lastRunMs, job.failingSinceMs) : job.lastSyncMs
   return { lastSyncMs: job.lastSyncMs, lastTryMs, nextSyncMs: lastRunMs + everyMs, failures }
 }

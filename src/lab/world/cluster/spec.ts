@@ -114,7 +114,7 @@ export type NodeSpec = {
   readonly runningKernel?: string
   readonly newestKernel?: string
   /** The remaining validity of the node's certificate, by default 600 days. */
-  readonly certificateLeftMs?: number
+  readonly certificateExpiresInMs?: number
   /** The offset of the node's clock from the true time. */
   readonly clockSkewMs?: number
 }
@@ -152,7 +152,7 @@ export type ClusterSpec = {
   readonly replications?: readonly ReplicationSpec[]
   readonly backupJobs?: readonly BackupJobSpec[]
   /** The initial uptime of the nodes, by default 40 days. */
-  readonly upForMs?: number
+  readonly initialUptimeMs?: number
   /** Whether the nodes keep journals. The default is true, but long simulations turn this off. */
   readonly journals?: boolean
 }

@@ -1,8 +1,8 @@
 import type { World } from '../types.ts'
 import { stepCrm } from './crm.ts'
-import { syncNodesWithHosts } from './follow-hosts.ts'
 import { stepGuestSystems } from './guest-system.ts'
 import { stepGuests } from './guests.ts'
+import { syncNodesWithHosts } from './host-sync.ts'
 import { stepLrms } from './lrm.ts'
 import { updateMembership } from './membership.ts'
 import { stepMigrations } from './migration.ts'
@@ -16,7 +16,7 @@ import type { Cluster } from './types.ts'
  * One change can trigger another, so a simulation step repeats until the cluster is stable. This limit exists only to
  * catch endless loops.
  */
-const MAX_ROUNDS = 40
+const MAX_STEP_ITERATIONS = 40
 
 /**
  * Runs all cluster events that are due, and schedules the next step. Nothing changes between steps; continuous values
@@ -24,7 +24,7 @@ const MAX_ROUNDS = 40
  */
 export function stepCluster(world: World, cluster: Cluster): void {
   cluster.nextMs = undefined
-  for (let round = 0; round < MAX_ROUNDS; round += 1) {
+  for (let iteration = 0; iteration < MAX_STEP_ITERATIONS; iteration += 1) {
     cluster.changed = false
     syncNodesWithHosts(world, cluster)
     updateMembership(world, cluster)

@@ -10,7 +10,7 @@ export function isStorageActive(world: World, storage: Storage, node: Node): boo
     return false
   if (storage.servedBy === undefined) return true
   const server = world.hosts.find(({ name }) => name === storage.servedBy)
-  return server?.state === 'up' && !server.netCut && !node.host.netCut
+  return server?.state === 'up' && !server.isNetworkDown && !node.host.isNetworkDown
 }
 
 export function isStorageEnabled({ disabled, nodes }: Storage, node: string): boolean {
@@ -28,13 +28,13 @@ export function isStillListedAsAvailable(world: World, storage: Storage, node: N
   return sinceMs !== undefined && world.nowMs - sinceMs < STORAGE_STATUS_TTL_MS
 }
 
-export function usedBytes(storage: Storage): number {
+export function storageUsedBytes(storage: Storage): number {
   return storage.full ? Math.floor(storage.totalBytes * 0.97) : storage.usedBytes
 }
 
 /** Returns the state of every storage on one node, in configuration order. */
-export function storagesOf(world: World, cluster: Cluster, node: Node) {
+export function listNodeStorages(world: World, cluster: Cluster, node: Node) {
   return cluster.storages.map((storage) => {
-    return { storage, active: isStorageActive(world, storage, node), usedBytes: usedBytes(storage) }
+    return { storage, active: isStorageActive(world, storage, node), usedBytes: storageUsedBytes(storage) }
   })
 }

@@ -1,5 +1,5 @@
 import type { World } from '../types.ts'
-import { scheduleStepAt } from './touch.ts'
+import { scheduleStepAt } from './schedule.ts'
 import type { Cluster, Guest, Task } from './types.ts'
 
 const MAX_TASKS = 200
@@ -11,14 +11,14 @@ export type TaskRequest = {
   readonly user?: string
   readonly forMs: number
   /** The task's exit status, by default `OK`. */
-  readonly endsAs?: string
+  readonly finalStatus?: string
   readonly lines?: readonly string[]
 }
 
 export function addTask(world: World, cluster: Cluster, request: TaskRequest): Task {
   cluster.taskCount += 1
-  const ended = request.forMs === 0
-  const endsAs = request.endsAs ?? 'OK'
+  const hasEnded = request.forMs === 0
+  const finalStatus = request.finalStatus ?? 'OK'
   const task: Task = {
     node: request.node,
     type: request.type,
@@ -26,15 +26,15 @@ export function addTask(world: World, cluster: Cluster, request: TaskRequest): T
     user: request.user ?? 'root@pam',
     startMs: world.nowMs,
     serial: cluster.taskCount,
-    endMs: ended ? world.nowMs : undefined,
-    status: ended ? endsAs : undefined,
+    endMs: hasEnded ? world.nowMs : undefined,
+    status: hasEnded ? finalStatus : undefined,
     endsAtMs: world.nowMs + request.forMs,
-    endsAs,
+    finalStatus,
     lines: [...(request.lines ?? [])],
   }
   cluster.tasks.push(task)
   if (cluster.tasks.length > MAX_TASKS) cluster.tasks.shift()
-  if (!ended) scheduleStepAt(world, cluster, task.endsAtMs)
+  if (!hasEnded) scheduleStepAt(world, cluster, task.endsAtMs)
   return task
 }
 
@@ -44,7 +44,7 @@ export function stepTasks(world: World, cluster: Cluster): void {
     if (task.endMs !== undefined) continue
     const node = cluster.nodes.find(({ name }) => name === task.node)
     if (node?.running !== true) finishTask(world, cluster, task, 'unexpected status')
-    else if (world.nowMs >= task.endsAtMs) finishTask(world, cluster, task, task.endsAs)
+    else if (world.nowMs >= task.endsAtMs) finishTask(world, cluster, task, task.finalStatus)
     else scheduleStepAt(world, cluster, task.endsAtMs)
   }
 }

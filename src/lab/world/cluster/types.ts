@@ -5,7 +5,7 @@ import type { BackupJobSpec, BackupSpec, HaRuleSpec, ProxmoxVersion, Replication
 export type Peer = {
   /** Whether this node currently receives corosync messages from the peer. */
   heard: boolean
-  heardSinceMs: number
+  reachabilityChangedAtMs: number
   /**
    * Whether the peer counts as a cluster member. This changes a few seconds after its messages start or stop arriving.
    */
@@ -15,7 +15,7 @@ export type Peer = {
    * time as running.
    */
   lostMs: number
-  ranWhenLost: readonly string[]
+  lastRunningGuestIds: readonly string[]
 }
 
 export type LrmState = 'wait_for_agent_lock' | 'active' | 'lost_agent_lock' | 'maintenance'
@@ -27,20 +27,20 @@ export type Lrm = {
   mode: LrmMode
   sinceMs: number
   /** The time at which the local resource manager began waiting to become active or idle. */
-  waitsSinceMs: number | undefined
+  waitingSinceMs: number | undefined
   /**
    * The last timestamp that the local resource manager wrote to the cluster file system. It keeps advancing while the
    * manager is running and the node has quorum.
    */
-  stampMs: number
+  timestampMs: number
   /** The time at which the node's HA agent lock was last renewed. The lock expires 120 s later. */
   lockMs: number
   /**
    * The time at which the local resource manager stopped sending updates to watchdog-mux while still connected to it.
    */
-  starvedSinceMs: number | undefined
+  watchdogUnfedSinceMs: number | undefined
   /** The number of steps that have elapsed in the countdown to a watchdog reset. */
-  fenceWords: number
+  fenceCountdownStep: number
 }
 
 /** A journal line. `serial` numbers a node's lines across all of its boots. */
@@ -69,11 +69,11 @@ export type ClusterFsSnapshot = {
   readonly guestNodes: Readonly<Record<string, string>>
   readonly services: readonly ServiceView[]
   readonly master: string | undefined
-  readonly masterStampMs: number
+  readonly masterTimestampMs: number
   readonly nodeStates: Readonly<Record<string, NodeState>>
   readonly lrms: Readonly<Record<string, LrmView>>
 }
-export type LrmView = { readonly state: LrmState; readonly mode: LrmMode; readonly stampMs: number }
+export type LrmView = { readonly state: LrmState; readonly mode: LrmMode; readonly timestampMs: number }
 
 export type Disk = {
   /** The kernel's name for the device, such as `sda`. */
@@ -91,7 +91,7 @@ export type NodeHealth = {
   readonly wokenDisks: string[]
   /** When smartd next reports the failed disks, if there are any. */
   nextSmartdMs?: number
-  scrubEndsMs?: number
+  scrubEndsAtMs?: number
   scrubErrors: number
   thinMetadataFull?: boolean
   readonly stoppedPools: Set<string>
@@ -131,33 +131,33 @@ export type Node = {
   stopping: 'restart' | 'shutdown' | undefined
   /** Whether the node sent a leave message before it went down. */
   leftCleanly: boolean
-  lastEnd: BootEndReason
+  lastBootEndReason: BootEndReason
   readonly peers: Record<string, Peer>
   quorate: boolean
   quorumSinceMs: number
-  picture: ClusterFsSnapshot | undefined
+  frozenSnapshot: ClusterFsSnapshot | undefined
   readonly lrm: Lrm
   readonly boots: Boot[]
   bootCount: number
   lineCount: number
   /** The number of the most recent boot in which the guests with `onboot` were started. */
-  autostarted: number
+  lastAutostartBoot: number
   maintenance: boolean
   /**
    * After maintenance mode has been disabled, the node's local resource manager keeps reporting that mode until this
    * time.
    */
-  leavesMaintenanceMs?: number
+  maintenanceEndsAtMs?: number
   clockSkewMs: number
   wakeAddress?: string
   updates: readonly { readonly package: string; readonly from: string; readonly to: string }[]
   runningKernel: string
   newestKernel: string
-  readonly certificateUntilMs: number
+  readonly certificateExpiresAtMs: number
   /** The number of times that the node's own watchdog has reset it. */
-  selfFences?: number
+  selfFenceCount?: number
   /** Whether watchdog-mux has been stopped, so that the watchdog device is no longer fed. */
-  muxStopped: boolean
+  watchdogMuxStopped: boolean
   /** Whether the node's corosync-qdevice has been stopped. */
   qdeviceStopped: boolean
 }
@@ -184,7 +184,7 @@ export type Guest = {
   lock: string | undefined
   watchdog: string | undefined
   /**
-   * The state of the operating system inside the guest. Access this field through `systemOf`, which keeps it up to
+   * The state of the operating system inside the guest. Access this field through `getGuestSystem`, which keeps it up to
    * date.
    */
   system?: GuestSystem
@@ -230,7 +230,7 @@ export type Service = { -readonly [K in keyof ServiceView]: ServiceView[K] } & {
   sinceMs: number
   target: string | undefined
   /** The target node of a migration that is waiting in the HA manager's command queue. */
-  askedTo?: string
+  requestedTarget?: string
   /**
    * The nodes on which the service has failed to start since its recovery. The list is cleared once the service runs.
    */
@@ -247,7 +247,7 @@ export type HaState = {
   readonly services: Service[]
   master: string | undefined
   /** When the HA manager lock was last renewed. This is meaningful only while the master node is unhealthy. */
-  masterStampMs: number
+  masterTimestampMs: number
   masterHealthy: boolean
   /** Whether the HA master released its lock, so that the next master does not have to wait for the lock to expire. */
   masterReleased: boolean
@@ -284,7 +284,7 @@ export type Task = {
   status: string | undefined
   /** The scheduled end time and exit status of the task. */
   readonly endsAtMs: number
-  readonly endsAs: string
+  readonly finalStatus: string
   /** The task's log, without the final status line. */
   readonly lines: string[]
 }
@@ -297,7 +297,7 @@ export type Replication = ReplicationSpec & {
   readonly everyMs: number
   failing: boolean
   healthySinceMs: number
-  brokenSinceMs: number | undefined
+  failingSinceMs: number | undefined
   lastSyncMs: number
 }
 
@@ -330,13 +330,13 @@ export type Cluster = {
   readonly cutLinks: Set<string>
   readonly ha: HaState
   backupsFail: boolean
-  readonly keepsJournals: boolean
+  readonly journalsEnabled: boolean
   /** The time of the next scheduled simulation step. */
   nextMs: number | undefined
   /** Set when a pass of the simulation step changes something, so that another pass runs. */
   changed: boolean
   /** The sequence number of the most recent corosync ring. */
-  ring: number
+  ringSequence: number
 }
 
 /** The software that is installed in a VM. */
@@ -354,12 +354,12 @@ export type GuestSystem = GuestSoftware & {
   /** When and on which node the current QEMU process was started. */
   startedMs: number
   node: string
-  processes: number
+  processCount: number
   boots: number
   bootedMs: number
   bootedByWatchdog: boolean
   /** Set from a hang until the next boot has finished. The guest makes no progress during that time. */
-  frozen?: { readonly sinceMs: number; expiresMs?: number; rebootsMs?: number; upMs?: number }
+  frozen?: { readonly sinceMs: number; expiresMs?: number; rebootsAtMs?: number; upMs?: number }
   /** QEMU's run state if it is not `running`. `blocked` means that its monitor does not respond. */
   halted?: 'watchdog' | 'paused' | 'io-error' | 'internal-error' | 'guest-panicked' | 'blocked'
   /** The `watchdog` option that takes effect at the next start. */

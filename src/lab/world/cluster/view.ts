@@ -1,7 +1,7 @@
 import type { World } from '../types.ts'
-import { membersOf } from './membership.ts'
-import { lrmStatuses, masterTimestampMs } from './picture.ts'
+import { listVisibleMembers } from './membership.ts'
 import { neededVotes, presentVotes } from './quorum.ts'
+import { getLrmStatuses, masterTimestampMs } from './snapshot.ts'
 import type { Cluster, Guest, LrmView, Node, NodeState, ServiceView } from './types.ts'
 
 /** pmxcfs discards the guest statuses that a node reported once they are older than this. */
@@ -21,7 +21,7 @@ export type GuestView = {
 export type HaView = {
   readonly services: readonly ServiceView[]
   readonly master: string | undefined
-  readonly masterStampMs: number
+  readonly masterTimestampMs: number
   readonly nodeStates: Readonly<Record<string, NodeState>>
   readonly lrms: Readonly<Record<string, LrmView>>
 }
@@ -39,39 +39,44 @@ export type NodeView = {
   readonly ha: HaView
 }
 
-export function clusterSeenBy(world: World, cluster: Cluster, node: Node): NodeView {
+export function buildNodeView(world: World, cluster: Cluster, node: Node): NodeView {
   return {
-    members: membersOf(cluster, node).map(({ name }) => name),
+    members: listVisibleMembers(cluster, node).map(({ name }) => name),
     quorate: node.quorate,
     presentVotes: presentVotes(cluster, node),
     neededVotes: neededVotes(cluster),
-    guests: cluster.guests.map((guest) => guestSeenBy(world, node, guest)),
-    ha: haSeenBy(world, cluster, node),
+    guests: cluster.guests.map((guest) => buildGuestView(world, node, guest)),
+    ha: buildHaView(world, cluster, node),
   }
 }
 
-export function guestSeenBy(world: World, viewer: Node, guest: Guest): GuestView {
-  const node = viewer.picture?.guestNodes[guest.id] ?? guest.node
+export function buildGuestView(world: World, viewer: Node, guest: Guest): GuestView {
+  const node = viewer.frozenSnapshot?.guestNodes[guest.id] ?? guest.node
   const peer = node === viewer.name ? undefined : viewer.peers[node]
   if (node === viewer.name || peer?.member === true) {
     // The guest may have moved to another node while the observing node was isolated.
-    const runs = guest.running && guest.node === node
-    return { guest, node, status: runs ? 'running' : 'stopped', asOfMs: world.nowMs }
+    const isRunning = guest.running && guest.node === node
+    return { guest, node, status: isRunning ? 'running' : 'stopped', asOfMs: world.nowMs }
   }
   const lostMs = peer?.lostMs ?? Number.NEGATIVE_INFINITY
   if (world.nowMs - lostMs > GUEST_STATUS_TTL_MS) return { guest, node, status: 'unknown', asOfMs: lostMs }
-  return { guest, node, status: peer?.ranWhenLost.includes(guest.id) === true ? 'running' : 'stopped', asOfMs: lostMs }
+  return {
+    guest,
+    node,
+    status: peer?.lastRunningGuestIds.includes(guest.id) === true ? 'running' : 'stopped',
+    asOfMs: lostMs,
+  }
 }
 
-export function haSeenBy(world: World, cluster: Cluster, viewer: Node): HaView {
-  if (viewer.picture !== undefined) return viewer.picture
+export function buildHaView(world: World, cluster: Cluster, viewer: Node): HaView {
+  if (viewer.frozenSnapshot !== undefined) return viewer.frozenSnapshot
   const { services, master, nodeStates } = cluster.ha
   return {
     services,
     master,
     nodeStates,
-    masterStampMs: masterTimestampMs(world, cluster),
-    lrms: lrmStatuses(world, cluster),
+    masterTimestampMs: masterTimestampMs(world, cluster),
+    lrms: getLrmStatuses(world, cluster),
   }
 }
 
@@ -94,7 +99,9 @@ export function findGuest(
   guest: string,
 ): { readonly cluster: Cluster; readonly guest: Guest } | undefined {
   for (const cluster of world.clusters) {
-    const found = cluster.guests.find((one) => one.id === guest || `${one.vmid}` === guest || one.name === guest)
+    const found = cluster.guests.find(
+      (candidate) => candidate.id === guest || `${candidate.vmid}` === guest || candidate.name === guest,
+    )
     if (found !== undefined) return { cluster, guest: found }
   }
   return undefined

@@ -1,4 +1,4 @@
-import { actionDone, actionRefused, type LabActionResult, type UpsAction, type UpsCommand } from '../actions.ts'
+import { actionRefused, actionSucceeded, type LabActionResult, type UpsAction, type UpsCommand } from '../actions.ts'
 import type { Ups } from '../machines.ts'
 import type { World } from '../types.ts'
 import { hasMainsPower, scheduleBatteryEmpty, updateCharge } from './battery.ts'
@@ -19,19 +19,19 @@ export function actOnUps(world: World, ups: Ups, action: UpsAction): LabActionRe
     case 'ups-driver-gone': {
       const { fault, words } = FAULTS_BY_ACTION[action.kind]
       ups.fault = fault
-      return actionDone(`${words} ${ups.name}`)
+      return actionSucceeded(`${words} ${ups.name}`)
     }
     case 'ups-heard':
       ups.fault = 'none'
       ups.fsd = false
       ups.says = {}
-      return actionDone(`${ups.name} is responding again`)
+      return actionSucceeded(`${ups.name} is responding again`)
     case 'ups-says':
       ups.says = { ...ups.says, ...action.variables }
-      return actionDone(`${ups.name} reports the given values`)
+      return actionSucceeded(`${ups.name} reports the given values`)
     case 'ups-fsd':
       ups.fsd = true
-      return actionDone(`${ups.name} orders a forced shutdown`)
+      return actionSucceeded(`${ups.name} orders a forced shutdown`)
     case 'ups-mains-off':
     case 'ups-mains-on':
       return setUpsInputPower(world, ups, action.kind === 'ups-mains-on')
@@ -48,7 +48,7 @@ function setUpsInputPower(world: World, ups: Ups, on: boolean): LabActionResult 
   if (hasMainsPower(world, ups)) ups.output = true
   scheduleBatteryEmpty(world, ups)
   propagatePower(world, 'mains')
-  return actionDone(`${ups.name} has ${hasMainsPower(world, ups) ? 'mains' : 'no mains'}`)
+  return actionSucceeded(`${ups.name} has ${hasMainsPower(world, ups) ? 'mains' : 'no mains'}`)
 }
 
 function setBatteryCharge(world: World, ups: Ups, percent: number): LabActionResult {
@@ -58,37 +58,37 @@ function setBatteryCharge(world: World, ups: Ups, percent: number): LabActionRes
   updateCharge(world, ups)
   ups.chargeWattMs = (ups.capacityWattMs * percent) / 100
   scheduleBatteryEmpty(world, ups)
-  return actionDone(`the battery of ${ups.name} has ${percent} % left`)
+  return actionSucceeded(`the battery of ${ups.name} has ${percent} % left`)
 }
 
 function runInstantCommand(world: World, ups: Ups, name: UpsCommand): LabActionResult {
   switch (name) {
     case 'beeper.toggle':
-      ups.beeper = !ups.beeper
-      return actionDone(`the beeper of ${ups.name} is ${ups.beeper ? 'on' : 'off'}`)
+      ups.beeperEnabled = !ups.beeperEnabled
+      return actionSucceeded(`the beeper of ${ups.name} is ${ups.beeperEnabled ? 'on' : 'off'}`)
     case 'load.off':
       turnLoadOff(world, ups)
-      return actionDone(`${ups.name} has turned its load off`)
+      return actionSucceeded(`${ups.name} has turned its load off`)
     case 'load.on':
-      if (ups.output) return actionDone(`${ups.name} is powering its load`)
+      if (ups.output) return actionSucceeded(`${ups.name} is powering its load`)
       if (!hasMainsPower(world, ups)) return actionRefused('not-possible-now', `${ups.name} has no mains`)
       updateCharge(world, ups)
       ups.output = true
       propagatePower(world, 'mains')
-      return actionDone(`${ups.name} is powering its load again`)
+      return actionSucceeded(`${ups.name} is powering its load again`)
     case 'test.battery.start.quick':
       ups.testedAtMs = world.nowMs
-      return actionDone(`${ups.name} is testing its battery`)
+      return actionSucceeded(`${ups.name} is testing its battery`)
     case 'test.battery.stop':
       delete ups.testedAtMs
-      return actionDone(`${ups.name} has stopped its battery test`)
+      return actionSucceeded(`${ups.name} has stopped its battery test`)
   }
 }
 
 /** Turns off the UPS output in response to a command. The battery keeps its charge. */
 function turnLoadOff(world: World, ups: Ups): void {
   updateCharge(world, ups)
-  const kept = ups.chargeWattMs
+  const savedChargeWattMs = ups.chargeWattMs
   emptyBattery(world, ups)
-  ups.chargeWattMs = kept
+  ups.chargeWattMs = savedChargeWattMs
 }

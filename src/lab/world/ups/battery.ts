@@ -11,33 +11,33 @@ export function hasMainsPower(world: World, ups: Ups): boolean {
  * Returns the current battery charge. The battery charges while there is mains power, and otherwise drains with the
  * load.
  */
-export function chargeOf(world: World, ups: Ups): number {
-  const passedMs = world.nowMs - ups.meteredAtMs
-  if (hasMainsPower(world, ups)) return Math.min(ups.capacityWattMs, ups.chargeWattMs + ups.chargingWatts * passedMs)
-  return ups.output ? Math.max(0, ups.chargeWattMs - ups.loadWatts * passedMs) : ups.chargeWattMs
+export function computeCharge(world: World, ups: Ups): number {
+  const elapsedMs = world.nowMs - ups.meteredAtMs
+  if (hasMainsPower(world, ups)) return Math.min(ups.capacityWattMs, ups.chargeWattMs + ups.chargingWatts * elapsedMs)
+  return ups.output ? Math.max(0, ups.chargeWattMs - ups.loadWatts * elapsedMs) : ups.chargeWattMs
 }
 
 /** Updates the stored charge. Call this before changing anything that affects the rate of charge or discharge. */
 export function updateCharge(world: World, ups: Ups): void {
-  ups.chargeWattMs = chargeOf(world, ups)
+  ups.chargeWattMs = computeCharge(world, ups)
   ups.meteredAtMs = world.nowMs
 }
 
-export function upsOfStrip(world: World, strip: Strip): Ups | undefined {
+export function findStripUps(world: World, strip: Strip): Ups | undefined {
   return world.upses.find(({ strips }) => strips.includes(strip))
 }
 
 /** Returns the UPS that the host is plugged into directly, if there is one. */
-export function upsOfHost(world: World, { name }: Host): Ups | undefined {
+export function findHostUps(world: World, { name }: Host): Ups | undefined {
   return world.upses.find(({ hosts }) => hosts.includes(name))
 }
 
-/** Recomputes the load of a UPS. `wattsOf` is a parameter to avoid a circular import with the meter. */
-export function updateUpsLoad(world: World, ups: Ups | undefined, wattsOf: (host: Host) => number): void {
+/** Recomputes the load of a UPS. `getHostWatts` is a parameter to avoid a circular import with the meter. */
+export function updateUpsLoad(world: World, ups: Ups | undefined, getHostWatts: (host: Host) => number): void {
   if (ups === undefined) return
-  const byStrips = ups.strips.flatMap(({ outlets }) => outlets).reduce((sum, { watts }) => sum + watts, 0)
-  const direct = world.hosts.filter((host) => host.supplies.length === 0 && ups.hosts.includes(host.name))
-  const loadWatts = direct.reduce((sum, host) => sum + wattsOf(host), ups.baseWatts + byStrips)
+  const stripWatts = ups.strips.flatMap(({ outlets }) => outlets).reduce((sum, { watts }) => sum + watts, 0)
+  const directHosts = world.hosts.filter((host) => host.supplies.length === 0 && ups.hosts.includes(host.name))
+  const loadWatts = directHosts.reduce((sum, host) => sum + getHostWatts(host), ups.baseWatts + stripWatts)
   if (loadWatts === ups.loadWatts) return
   updateCharge(world, ups)
   ups.loadWatts = loadWatts
@@ -48,6 +48,6 @@ export function updateUpsLoad(world: World, ups: Ups | undefined, wattsOf: (host
 export function scheduleBatteryEmpty(world: World, ups: Ups): void {
   ups.epoch += 1
   if (hasMainsPower(world, ups) || !ups.output) return
-  const leftMs = Math.ceil(chargeOf(world, ups) / ups.loadWatts)
-  enqueue(world, world.nowMs + leftMs, { kind: 'battery-empty', ups, epoch: ups.epoch })
+  const remainingMs = Math.ceil(computeCharge(world, ups) / ups.loadWatts)
+  enqueue(world, world.nowMs + remainingMs, { kind: 'battery-empty', ups, epoch: ups.epoch })
 }

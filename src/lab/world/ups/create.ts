@@ -11,7 +11,7 @@ export function createUps(world: World, spec: UpsSpec): Ups {
   return {
     name: spec.name,
     strips: spec.strips.map((name) => {
-      const strip = world.strips.find((each) => each.name === name)
+      const strip = world.strips.find((candidate) => candidate.name === name)
       if (strip === undefined) throw new RangeError(`the lab has no strip ${name} for the UPS ${spec.name}`)
       return strip
     }),
@@ -20,7 +20,7 @@ export function createUps(world: World, spec: UpsSpec): Ups {
     nominalWatts: spec.nominalWatts ?? 1_000,
     baseWatts: spec.baseWatts ?? 30,
     chargingWatts: spec.chargingWatts ?? 60,
-    lowPercent: spec.lowPercent ?? LOW_BATTERY_PERCENT,
+    lowBatteryPercent: spec.lowBatteryPercent ?? LOW_BATTERY_PERCENT,
     inputOn: true,
     chargeWattMs: (capacityWattMs * (spec.chargePercent ?? 100)) / 100,
     meteredAtMs: world.nowMs,
@@ -29,7 +29,7 @@ export function createUps(world: World, spec: UpsSpec): Ups {
     fsd: false,
     fault: 'none',
     says: {},
-    beeper: true,
+    beeperEnabled: true,
     epoch: 0,
   }
 }

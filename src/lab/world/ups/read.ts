@@ -1,6 +1,6 @@
 import type { Ups } from '../machines.ts'
 import type { World } from '../types.ts'
-import { chargeOf, hasMainsPower } from './battery.ts'
+import { computeCharge, hasMainsPower } from './battery.ts'
 
 /** A battery with this much runtime or less is reported as low, regardless of its charge. */
 export const LOW_RUNTIME_MS = 120_000
@@ -11,29 +11,29 @@ export type UpsView = {
   readonly onBattery: boolean
   readonly output: boolean
   readonly chargePercent: number
-  readonly lowPercent: number
+  readonly lowBatteryPercent: number
   readonly runtimeMs: number
   readonly loadWatts: number
   readonly loadPercent: number
   /** The NUT status flags, such as `OL` and `LB`. */
   readonly status: readonly string[]
-  readonly testing: boolean
+  readonly isTestingBattery: boolean
 }
 
 /** Returns the status that the UPS reports. */
 export function readUps(world: World, ups: Ups): UpsView {
-  const charge = chargeOf(world, ups)
+  const charge = computeCharge(world, ups)
   const chargePercent = (charge / ups.capacityWattMs) * 100
   const runtimeMs = charge / ups.loadWatts
   const onBattery = !hasMainsPower(world, ups)
-  const low = onBattery && (chargePercent <= ups.lowPercent || runtimeMs <= LOW_RUNTIME_MS)
-  const testing = ups.testedAtMs !== undefined && world.nowMs - ups.testedAtMs < BATTERY_TEST_MS
+  const low = onBattery && (chargePercent <= ups.lowBatteryPercent || runtimeMs <= LOW_RUNTIME_MS)
+  const isTestingBattery = ups.testedAtMs !== undefined && world.nowMs - ups.testedAtMs < BATTERY_TEST_MS
   return {
     name: ups.name,
     onBattery,
     output: ups.output,
     chargePercent,
-    lowPercent: ups.lowPercent,
+    lowBatteryPercent: ups.lowBatteryPercent,
     runtimeMs,
     loadWatts: ups.loadWatts,
     loadPercent: (ups.loadWatts / ups.nominalWatts) * 100,
@@ -45,6 +45,6 @@ export function readUps(world: World, ups: Ups): UpsView {
       ...(ups.loadWatts > ups.nominalWatts ? ['OVER'] : []),
       ...(ups.output ? [] : ['OFF']),
     ],
-    testing,
+    isTestingBattery,
   }
 }

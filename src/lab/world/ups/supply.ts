@@ -17,7 +17,7 @@ export function propagatePower(world: World, by: PowerChangeCause): void {
     strip.powered = powered
     if (!powered) continue
     restartStrip(world, strip)
-    resetRelays(world, strip, strip.afterPowerLoss, by)
+    resetRelays(world, strip, strip.powerRestorePolicy, by)
   }
   for (const host of world.hosts) updateHostPower(world, host, by)
 }

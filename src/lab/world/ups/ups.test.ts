@@ -1,8 +1,8 @@
 import { expect, test } from 'vitest'
 import {
   type Action,
-  act,
   advanceTo,
+  applyLabAction,
   createWorld,
   findHost,
   findStrip,
@@ -14,7 +14,7 @@ import {
 } from '../index.ts'
 
 const MINUTE = 60_000
-const does = (world: World, action: Action) => expect(act(world, action)).toMatchObject({ ok: true })
+const does = (world: World, action: Action) => expect(applyLabAction(world, action)).toMatchObject({ ok: true })
 const ups = (world: World) => readUps(world, world.upses[0] as World['upses'][number])
 const state = (world: World, name = 'pve1') => findHost(world, name)?.state
 const begin = () => createWorld(homeLabWithUps())
@@ -104,8 +104,8 @@ test('the battery charge can be set, and the UPS turns off when it is used up', 
   expect(ups(world).status).toContain('LB')
   advanceTo(world, 3 * MINUTE)
   expect(ups(world).output).toBe(false)
-  expect(act(world, { kind: 'set-battery', ups: 'ups', percent: 101 })).toMatchObject({ ok: false })
-  expect(act(world, { kind: 'ups-stale', ups: 'attic' })).toMatchObject({ ok: false, code: 'no-such-ups' })
+  expect(applyLabAction(world, { kind: 'set-battery', ups: 'ups', percent: 101 })).toMatchObject({ ok: false })
+  expect(applyLabAction(world, { kind: 'ups-stale', ups: 'attic' })).toMatchObject({ ok: false, code: 'no-such-ups' })
 })
 
 test('a forced shutdown lasts until upsd is restarted', () => {
@@ -124,7 +124,7 @@ test('load.off preserves the battery charge, and the load comes back only with m
   does(world, { kind: 'ups-command', ups: 'ups', command: 'load.off' })
   expect(state(world)).toBe('off')
   expect(ups(world).chargePercent).toBe(100)
-  expect(act(world, { kind: 'ups-command', ups: 'ups', command: 'load.on' })).toMatchObject({ ok: false })
+  expect(applyLabAction(world, { kind: 'ups-command', ups: 'ups', command: 'load.on' })).toMatchObject({ ok: false })
   does(world, { kind: 'mains-on' })
   expect(state(world)).toBe('booting')
 })
@@ -134,7 +134,7 @@ const withTwo = () =>
     strips: [],
     hosts: ['web', 'db', 'lamp'].map((name) => ({ name, supplies: [] })),
     upses: [
-      { name: 'left', strips: [], hosts: ['web'], capacityWattHours: 45, lowPercent: 60 },
+      { name: 'left', strips: [], hosts: ['web'], capacityWattHours: 45, lowBatteryPercent: 60 },
       { name: 'right', strips: [], hosts: ['db'], capacityWattHours: 45 },
     ],
   })

@@ -1,22 +1,27 @@
-import type { Events } from '../../../api/events.ts'
+import type { EventsResponse } from '../../../api/events.ts'
 import type { HostRow, Overview } from '../../../api/page.ts'
 import type { HostReport } from '../../../api/status.ts'
-import { describeFailedRounds, PROBE_RESULTS, powerSentences } from '../../../api/words/explain.ts'
-import { DEFAULT_REASON, describeOperationStep, operationTitle, requestLines } from '../../../api/words/power.ts'
+import { describeFailedRounds, describeHostPower, PROBE_RESULT_LABELS } from '../../../api/text/explain.ts'
+import {
+  DEFAULT_REASON,
+  describeOperationStep,
+  describePowerRequests,
+  formatOperationTitle,
+} from '../../../api/text/power.ts'
 import { ActionButton } from '../../actions/button.tsx'
 import { DEFAULT_DURATION_MS, pauseAction, switchAction } from '../../actions/catalog.ts'
-import { encodedPath } from '../../data/call.ts'
+import { encodedPath } from '../../data/api-client.ts'
 import { withCountdown } from '../../data/live.ts'
 import { linkTo } from '../../data/route.ts'
 import { HostState } from '../../overview/hosts.tsx'
 import { Card } from '../../parts/card.tsx'
-import { FetchedContent, useFetch } from '../../parts/fetched.tsx'
+import { FetchedContent, useFetch } from '../../parts/fetch.tsx'
 import { Graphs } from '../../parts/graphs.tsx'
 import { DaysBar, describeDowntime, formatAvailability, RoundsBar } from '../../parts/history-bar.tsx'
+import { InlineText, joinWithDots, SentenceList } from '../../parts/text.tsx'
 import { Badge, Note } from '../../parts/tone.tsx'
-import { InlineText, joinWithDots, SentenceList } from '../../parts/words.tsx'
 import { EventList } from '../events.tsx'
-import { Guards } from './guards.tsx'
+import { GuardsCard } from './guards.tsx'
 import { LastReboot } from './last-reboot.tsx'
 import { NodeWatchdog } from './node-watchdog.tsx'
 import { WhatIfCard } from './what-if.tsx'
@@ -25,13 +30,17 @@ const PROBE_TONE = { life: 'ok', silence: 'critical', 'probe-broken': 'warning' 
 
 export function HostScreen({ name, overview }: { name: string; overview: Overview }) {
   const host = overview.hosts.find(({ id }) => id === name)
-  return host === undefined ? <h1>There is no host called {name}.</h1> : <Host host={host} overview={overview} />
+  return host === undefined ? (
+    <h1>There is no host called {name}.</h1>
+  ) : (
+    <HostDetailsView host={host} overview={overview} />
+  )
 }
 
-function Host({ host, overview }: { host: HostRow; overview: Overview }) {
+function HostDetailsView({ host, overview }: { host: HostRow; overview: Overview }) {
   const { id, cluster, node, availability } = host
   const report = useFetch<HostReport>(encodedPath`/api/v1/hosts/${id}`, { everyMs: 2_000, on: host })
-  const log = useFetch<Events>(encodedPath`/api/v1/events?host=${id}&limit=10`, { on: overview.events })
+  const log = useFetch<EventsResponse>(encodedPath`/api/v1/events?host=${id}&limit=10`, { on: overview.events })
   return (
     <>
       <div class="row spread">
@@ -66,7 +75,7 @@ function Host({ host, overview }: { host: HostRow; overview: Overview }) {
               <NodeWatchdog cluster={cluster} node={node.name} fencing={node.fencing} />
             </>
           )}
-          {report.value && <Guards report={report.value} />}
+          {report.value && <GuardsCard report={report.value} />}
           <Card
             title="Events"
             aside={
@@ -97,13 +106,13 @@ function HostStateCard({ host, report }: { host: HostRow; report: HostReport }) 
         {report.host.probes.map(({ name, says, detail }) => (
           <li key={name} class="row">
             {name}{' '}
-            <Badge tone={says ? PROBE_TONE[says] : 'unknown'}>{says ? PROBE_RESULTS[says] : 'not run yet'}</Badge>{' '}
+            <Badge tone={says ? PROBE_TONE[says] : 'unknown'}>{says ? PROBE_RESULT_LABELS[says] : 'not run yet'}</Badge>{' '}
             <span class="dim">{detail}</span>
           </li>
         ))}
       </ul>
       <SentenceList
-        of={[...describeFailedRounds(report.host).map(capitalizeProse), ...requestLines(report.requests)]}
+        of={[...describeFailedRounds(report.host).map(capitalizeProse), ...describePowerRequests(report.requests)]}
       />
       <div class="row">
         {(host.lockedOut || report.host.mapping.suspect) && (
@@ -131,7 +140,7 @@ function HostPowerCard({ report }: { report: HostReport }) {
     <Card title="Power">
       {report.operations.map((operation) => (
         <Note key={operation.id} tone={operation.barrier === 'stuck' ? 'critical' : 'info'}>
-          <p>{operationTitle(operation)}</p>
+          <p>{formatOperationTitle(operation)}</p>
           <b>Now: {describeOperationStep({ ...operation, holdEnds: undefined })}</b>
           <SentenceList
             of={[operation.aborted, ...operation.legs.map(({ lastError }) => lastError)].flatMap(
@@ -140,7 +149,7 @@ function HostPowerCard({ report }: { report: HostReport }) {
           />
         </Note>
       ))}
-      <SentenceList of={powerSentences(withoutTimers, ' · ').map(capitalizeProse)} />
+      <SentenceList of={describeHostPower(withoutTimers, ' · ').map(capitalizeProse)} />
       {!watchedOnly && (
         <div class="row">
           {(['on', 'off', 'cycle'] as const).map((goal) => (

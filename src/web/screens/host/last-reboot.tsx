@@ -1,28 +1,28 @@
-import type { Reboot, Reboots } from '../../../api/reboots.ts'
-import { localTime } from '../../../api/words/format.ts'
+import type { Reboot, RebootsResponse } from '../../../api/reboots.ts'
+import { formatLocalTime } from '../../../api/text/format.ts'
 import {
-  confidenceSuffix,
   describeAlternativeCauses,
-  downtimeSuffix,
+  formatConfidenceSuffix,
+  formatDowntimeSuffix,
   LOG_SOURCE_LABELS,
-} from '../../../api/words/why.ts'
-import { adviceFor } from '../../../core/reboots/advice.ts'
-import { isExpectedReboot, severityOf } from '../../../core/reboots/weight.ts'
-import { encodedPath } from '../../data/call.ts'
+} from '../../../api/text/reboots.ts'
+import { getRebootAdvice } from '../../../core/reboots/advice.ts'
+import { getRebootSeverity, isExpectedReboot } from '../../../core/reboots/severity.ts'
+import { encodedPath } from '../../data/api-client.ts'
 import { Card, DefinitionList } from '../../parts/card.tsx'
-import { FetchedContent, useFetch } from '../../parts/fetched.tsx'
+import { FetchedContent, useFetch } from '../../parts/fetch.tsx'
+import { SentenceList } from '../../parts/text.tsx'
 import { Badge, SEVERITY_TONE } from '../../parts/tone.tsx'
-import { SentenceList } from '../../parts/words.tsx'
 
 export function LastReboot({ cluster, node, verdict }: { cluster: string; node: string; verdict: string }) {
-  const known = useFetch<Reboots>(encodedPath`/api/v1/nodes/${`${cluster}/${node}`}/reboots`, {
+  const history = useFetch<RebootsResponse>(encodedPath`/api/v1/nodes/${`${cluster}/${node}`}/reboots`, {
     everyMs: 60_000,
     on: verdict,
     slow: true,
   })
   return (
     <Card title="Why it last rebooted">
-      <FetchedContent from={known}>
+      <FetchedContent from={history}>
         {({ reboots: [last] }) =>
           last === undefined ? (
             <p class="dim">No reboot has been recorded yet.</p>
@@ -40,13 +40,13 @@ function RebootCauseDetails({ reboot }: { reboot: Reboot }) {
   return (
     <>
       <p class="row">
-        <Badge tone={isExpectedReboot(reboot) ? 'ok' : SEVERITY_TONE[severityOf(reboot)]}>
+        <Badge tone={isExpectedReboot(reboot) ? 'ok' : SEVERITY_TONE[getRebootSeverity(reboot)]}>
           {cause === 'cannot-tell' ? 'unknown cause' : cause.replaceAll('-', ' ')}
-          {confidenceSuffix(reboot)}
+          {formatConfidenceSuffix(reboot)}
         </Badge>{' '}
         <span class="dim">
-          {localTime(began.at)}
-          {downtimeSuffix(reboot)}
+          {formatLocalTime(began.at)}
+          {formatDowntimeSuffix(reboot)}
         </span>
       </p>
       <SentenceList of={[sentence]} />
@@ -60,7 +60,7 @@ function RebootCauseDetails({ reboot }: { reboot: Reboot }) {
             rows={[
               ['Other causes', describeAlternativeCauses(reboot).join(' ')],
               ['Not available', missing.join('; ')],
-              ['What to do', adviceFor(reboot).text],
+              ['What to do', getRebootAdvice(reboot).text],
             ]}
           />
         </div>

@@ -1,19 +1,19 @@
 import { useState } from 'preact/hooks'
 import type { NodeWatchdogProgressResponse, NodeWatchdogStatusResponse } from '../../../api/audit.ts'
 import type { NodeSummary } from '../../../api/page.ts'
-import { describeDisarmRequest, nodeWatchdogFacts } from '../../../api/words/node-watchdog.ts'
+import { describeDisarmRequest, describeNodeWatchdog } from '../../../api/text/node-watchdog.ts'
 import { ActionButton } from '../../actions/button.tsx'
 import { DEFAULT_DURATION_MS } from '../../actions/catalog.ts'
-import { encodedPath } from '../../data/call.ts'
-import { ageOf } from '../../data/live.ts'
+import { encodedPath } from '../../data/api-client.ts'
+import { formatServerAge } from '../../data/live.ts'
 import { Card, DefinitionList } from '../../parts/card.tsx'
-import { FetchedContent, useFetch } from '../../parts/fetched.tsx'
+import { FetchedContent, useFetch } from '../../parts/fetch.tsx'
 import { DatedTimeline } from '../../parts/timeline.tsx'
 import { Badge, Note } from '../../parts/tone.tsx'
 
 const MAX_STEPS = 6
 
-type Node = { cluster: string; node: string }
+type NodeProps = { cluster: string; node: string }
 
 const FENCING_STATES = {
   armed: ['ok', 'HA is using the node’s own watchdog, so the node will reset itself if it loses quorum.'],
@@ -22,9 +22,9 @@ const FENCING_STATES = {
   unknown: ['unknown', 'The cluster has not recently reported this node’s HA state.'],
 } as const
 
-export function NodeWatchdog({ cluster, node, fencing }: Node & Pick<NodeSummary, 'fencing'>) {
+export function NodeWatchdog({ cluster, node, fencing }: NodeProps & Pick<NodeSummary, 'fencing'>) {
   const [tone, explanation] = FENCING_STATES[fencing]
-  const work = useFetch<NodeWatchdogProgressResponse>(
+  const progress = useFetch<NodeWatchdogProgressResponse>(
     encodedPath`/api/v1/nodes/${node}/watchdog/work?cluster=${cluster}`,
     {
       everyMs: 2_000,
@@ -35,7 +35,7 @@ export function NodeWatchdog({ cluster, node, fencing }: Node & Pick<NodeSummary
   return (
     <Card title="Node watchdog">
       <p class="dim">{explanation}</p>
-      <FetchedContent from={work}>
+      <FetchedContent from={progress}>
         {({ request, steps }) => (
           <>
             {request && (
@@ -51,18 +51,18 @@ export function NodeWatchdog({ cluster, node, fencing }: Node & Pick<NodeSummary
       </FetchedContent>
       <div class="row">
         <Badge tone={tone}>{fencing}</Badge>
-        {(fencing !== 'armed' || work.value?.request) && <ActionButton action={{ order: 'arm', cluster, node }} />}
+        {(fencing !== 'armed' || progress.value?.request) && <ActionButton action={{ order: 'arm', cluster, node }} />}
         <ActionButton action={{ order: 'disarm', cluster, node, forMs: DEFAULT_DURATION_MS }} />
       </div>
       <details onToggle={({ currentTarget }) => setInspecting(currentTarget.open)}>
         <summary>Inspect the node’s watchdog</summary>
-        {inspecting && <WatchdogInspection cluster={cluster} node={node} working={work.value?.working} />}
+        {inspecting && <WatchdogInspection cluster={cluster} node={node} working={progress.value?.working} />}
       </details>
     </Card>
   )
 }
 
-function WatchdogInspection({ cluster, node, working }: Node & { working?: boolean }) {
+function WatchdogInspection({ cluster, node, working }: NodeProps & { working?: boolean }) {
   const status = useFetch<NodeWatchdogStatusResponse>(encodedPath`/api/v1/nodes/${node}/watchdog?cluster=${cluster}`, {
     on: working,
     slow: true,
@@ -70,7 +70,9 @@ function WatchdogInspection({ cluster, node, working }: Node & { working?: boole
   return (
     <FetchedContent from={status}>
       {(value) => (
-        <DefinitionList rows={[...nodeWatchdogFacts(value), ['inspected', `${ageOf(status.at ?? 0)} ago`]]} />
+        <DefinitionList
+          rows={[...describeNodeWatchdog(value), ['inspected', `${formatServerAge(status.at ?? 0)} ago`]]}
+        />
       )}
     </FetchedContent>
   )

@@ -1,12 +1,12 @@
-import type { WhatIf } from '../../../api/what-if.ts'
-import { encodedPath } from '../../data/call.ts'
+import type { WhatIfResponse } from '../../../api/what-if.ts'
+import { encodedPath } from '../../data/api-client.ts'
 import { Card } from '../../parts/card.tsx'
-import { FetchedContent, useFetch } from '../../parts/fetched.tsx'
-import { SentenceList, StatusList } from '../../parts/words.tsx'
+import { FetchedContent, useFetch } from '../../parts/fetch.tsx'
+import { SentenceList, StatusList } from '../../parts/text.tsx'
 
 /** Shows what would happen to a host, its cluster and its guests if it failed now. */
 export function WhatIfCard({ host }: { host: string }) {
-  const prediction = useFetch<WhatIf>(encodedPath`/api/v1/what-if/${host}`, { everyMs: 15_000 })
+  const prediction = useFetch<WhatIfResponse>(encodedPath`/api/v1/what-if/${host}`, { everyMs: 15_000 })
   return (
     <Card title={`If ${host} fails now`}>
       <FetchedContent from={prediction}>

@@ -15,16 +15,16 @@ import { Ipmitool } from './ipmitool.ts'
 /** The GUID is requested as raw bytes, because the output of `mc guid` depends on the ipmitool version. */
 const GET_SYSTEM_GUID = ['raw', '0x06', '0x37']
 
-export function createIpmi(name: string, settings: IpmiSettings): PowerDevice {
-  const facts = {
+export function createIpmiDevice(name: string, settings: IpmiSettings): PowerDevice {
+  const deviceInfo = {
     name,
     driver: 'ipmi',
     address: settings.address,
     timing: settings,
-    readsSlowly: true,
-    switchesSlowly: true,
+    hasSlowReads: true,
+    hasSlowSwitching: true,
   }
-  return new VerifiedDevice(facts, new IpmiProtocol(settings))
+  return new VerifiedDevice(deviceInfo, new IpmiProtocol(settings))
 }
 
 /**
@@ -41,7 +41,7 @@ class IpmiProtocol implements DeviceProtocol {
     this.#ipmitool = new Ipmitool(settings)
   }
 
-  async look({ signal }: DeviceCall): Promise<DeviceOutcome<DeviceIdentity>> {
+  async inspect({ signal }: DeviceCall): Promise<DeviceOutcome<DeviceIdentity>> {
     const id = await this.#readId(signal)
     if (!id.ok) return id
     const agent = await this.#checkAgent(signal)
@@ -64,9 +64,9 @@ class IpmiProtocol implements DeviceProtocol {
    */
   async #readId(signal: AbortSignal): Promise<DeviceOutcome<string>> {
     const { address, port } = this.#settings
-    const answer = await this.#ipmitool.ask(GET_SYSTEM_GUID, signal)
-    if (!answer.ok) return answer.error.code === 'not-supported' ? { ok: true, value: `${address}:${port}` } : answer
-    const guid = answer.value.replace(/\s/g, '')
+    const result = await this.#ipmitool.ask(GET_SYSTEM_GUID, signal)
+    if (!result.ok) return result.error.code === 'not-supported' ? { ok: true, value: `${address}:${port}` } : result
+    const guid = result.value.replace(/\s/g, '')
     return /^[0-9a-f]{32}$/.test(guid)
       ? { ok: true, value: guid }
       : failed('malformed-answer', 'the BMC returned an invalid GUID')
@@ -83,9 +83,9 @@ class IpmiProtocol implements DeviceProtocol {
         `${agent} is missing: install the package fence-agents-ipmilan (Debian 12: fence-agents)`,
       )
     }
-    const checked = this.#agentHasWorked ? SUCCESS_OUTCOME : await this.#createFenceDevice().read('', signal)
-    this.#agentHasWorked = checked.ok
-    return checked
+    const result = this.#agentHasWorked ? SUCCESS_OUTCOME : await this.#createFenceDevice().read('', signal)
+    this.#agentHasWorked = result.ok
+    return result
   }
 
   #createFenceDevice(): FenceDevice {

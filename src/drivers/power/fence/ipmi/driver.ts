@@ -1,7 +1,7 @@
 import { z } from 'zod'
 import { networkAddress, port, secret } from '../../../../config/values.ts'
 import type { PowerDriver } from '../../../../ports/power-device.ts'
-import { slowestCommandMs, timingSettings } from '../../timing.ts'
+import { slowestCommandMs, timingSchemaFields } from '../../timing.ts'
 
 /** The agent splits its command line at spaces and quotes. */
 const programPathSchema = () => z.string().regex(/^\/[^\s'"\\\0]+$/, 'expected a full path without spaces or quotes')
@@ -30,7 +30,7 @@ const schema = z.strictObject({
   ipmitool: programPathSchema()
     .default('/usr/bin/ipmitool')
     .describe('The path of ipmitool, which reads the power state and is also run by the agent.'),
-  ...timingSettings('15s', '30s'),
+  ...timingSchemaFields('15s', '30s'),
 })
 
 export type IpmiSettings = z.output<typeof schema>
@@ -39,9 +39,9 @@ export type IpmiSettings = z.output<typeof schema>
 export const ipmiDriver = {
   driver: 'ipmi',
   schema,
-  addressing: () => ({ outlet: 'none' }),
+  getAddressing: () => ({ outlet: 'none' }),
   endpoint: ({ address, port }) => `${address}:${port}`,
   slowestCommandMs,
-  create: async (name, settings) => (await import('./device.ts')).createIpmi(name, settings),
+  create: async (name, settings) => (await import('./device.ts')).createIpmiDevice(name, settings),
   setup: async () => (await import('./setup.ts')).setup,
 } satisfies PowerDriver<IpmiSettings>

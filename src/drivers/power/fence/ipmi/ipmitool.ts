@@ -46,10 +46,10 @@ const KNOWN_ERRORS: readonly (readonly [RegExp, DeviceErrorCode, string])[] = [
 ]
 
 /** Reports whether another cipher suite might work. A BMC limits the privilege level separately for each suite. */
-function mayNeedOtherCipher(answer: DeviceOutcome<string>): boolean {
+function mayNeedOtherCipher(result: DeviceOutcome<string>): boolean {
   return (
-    !answer.ok &&
-    (answer.error.code === 'protocol-unsupported' || answer.error.sentence === INSUFFICIENT_PRIVILEGE_MESSAGE)
+    !result.ok &&
+    (result.error.code === 'protocol-unsupported' || result.error.sentence === INSUFFICIENT_PRIVILEGE_MESSAGE)
   )
 }
 
@@ -74,19 +74,19 @@ export class Ipmitool {
         `the password is longer than the ${MAX_PASSWORD_BYTES} bytes that IPMI allows`,
       )
     }
-    const paused = this.#loginBackoff.holds(password)
-    if (paused !== undefined) return failed('credentials-refused', paused)
-    let answer = await this.#run(command, password, signal)
-    if (this.#settings.cipher === undefined && mayNeedOtherCipher(answer)) {
-      const first = this.cipher
-      this.cipher = DEFAULT_CIPHERS.find((other) => other !== first) as number
-      const second = await this.#run(command, password, signal)
-      if (!second.ok && second.error.code === 'protocol-unsupported') this.cipher = first
-      else answer = second
+    const backoffReason = this.#loginBackoff.holds(password)
+    if (backoffReason !== undefined) return failed('credentials-refused', backoffReason)
+    let result = await this.#run(command, password, signal)
+    if (this.#settings.cipher === undefined && mayNeedOtherCipher(result)) {
+      const previousCipher = this.cipher
+      this.cipher = DEFAULT_CIPHERS.find((other) => other !== previousCipher) as number
+      const retryResult = await this.#run(command, password, signal)
+      if (!retryResult.ok && retryResult.error.code === 'protocol-unsupported') this.cipher = previousCipher
+      else result = retryResult
     }
-    if (answer.ok) this.#loginBackoff.accepted()
-    else if (answer.error.code === 'credentials-refused') this.#loginBackoff.refused(password)
-    return answer
+    if (result.ok) this.#loginBackoff.accepted()
+    else if (result.error.code === 'credentials-refused') this.#loginBackoff.refused(password)
+    return result
   }
 
   async #run(command: readonly string[], password: string, signal: AbortSignal): Promise<DeviceOutcome<string>> {
@@ -126,9 +126,9 @@ export class Ipmitool {
       )
     }
     if (run.end.kind === 'exited' && run.end.exitCode === 0) return { ok: true, value: run.stdout }
-    const known = KNOWN_ERRORS.find(([words]) => words.test(run.stderr))
-    return known === undefined
+    const knownError = KNOWN_ERRORS.find(([pattern]) => pattern.test(run.stderr))
+    return knownError === undefined
       ? failed('agent-failed', `ipmitool failed: ${lastOutputLine(run, [password])}`)
-      : failed(known[1], known[2])
+      : failed(knownError[1], knownError[2])
   }
 }

@@ -43,7 +43,7 @@ export function pingBmcs(
     bindAddress,
     address: broadcastAddress,
     waitMs,
-    questions: [{ port, datagram: PING }],
+    queries: [{ port, datagram: PING }],
     read(datagram, { address }): FoundDevice[] {
       if (!datagram.subarray(3, 9).equals(PONG)) return []
       if ((datagram[SUPPORTED_ENTITIES_OFFSET] ?? 0) & IPMI_SUPPORTED_FLAG)

@@ -13,10 +13,10 @@ export type ParsedReply =
   | { readonly kind: 'answer'; readonly value: JsonObject }
   | { readonly kind: 'refused'; readonly code: DeviceErrorCode; readonly errorCode: number; readonly words: string }
   | { readonly kind: 'busy'; readonly errorCode: number }
-  | { readonly kind: 'malformed'; readonly odd: string; readonly otherDialect?: boolean }
+  | { readonly kind: 'malformed'; readonly odd: string; readonly isProtocolMismatch?: boolean }
 
 /** A request to the device, with the parser for its reply. */
-export type Message = {
+export type KasaRequest = {
   readonly text: string
   /** Whether the request changes the device's state, so that a lost reply leaves the outcome unknown. */
   readonly changes: boolean
@@ -28,23 +28,23 @@ export type QueryFailure = {
   readonly code: DeviceErrorCode
   /** The description of the failure, without a trailing full stop. */
   readonly what: string
-  readonly mayHaveLanded: boolean
+  readonly mayHaveTakenEffect: boolean
   /** The error code that the device returned, if any. */
   readonly errorCode?: number
   /**
    * Whether the device replied in the other JSON protocol (IOT or SMART), which means that it did not understand the
    * request.
    */
-  readonly otherDialect?: boolean
+  readonly isProtocolMismatch?: boolean
 }
 
-export type Result<T> = { readonly ok: true; readonly value: T } | QueryFailure
+export type KasaResult<T> = { readonly ok: true; readonly value: T } | QueryFailure
 
-export const failed = (code: DeviceErrorCode, what: string, mayHaveLanded = false): QueryFailure => ({
+export const failed = (code: DeviceErrorCode, what: string, mayHaveTakenEffect = false): QueryFailure => ({
   ok: false,
   code,
   what,
-  mayHaveLanded,
+  mayHaveTakenEffect,
 })
 
 /** An outlet as the device reports it, with the target for commands to it. */
@@ -62,32 +62,32 @@ export type Sysinfo = {
   readonly firmware?: string
   readonly alias?: string
   /** Whether the device has an energy meter. It is assumed to have one if it does not list its features. */
-  readonly metered: boolean
+  readonly hasEnergyMeter: boolean
   readonly outlets: readonly Outlet[]
 }
 
-export type SendRequestFn = (message: Message) => Promise<Result<JsonObject>>
+export type SendRequestFn = (message: KasaRequest) => Promise<KasaResult<JsonObject>>
 
-export type Meter = { message(target: OutletTarget): Message; watts(answer: JsonObject): number | undefined }
+export type Meter = { message(target: OutletTarget): KasaRequest; watts(response: JsonObject): number | undefined }
 
 /** The JSON protocol of a family of devices, independent of the transport. */
 export type Dialect = {
   /** Returns the request for the device's description. */
-  greeting(): Message
+  greeting(): KasaRequest
   /** Parses the device's description and requests any details that it lacks. */
-  describe(answer: JsonObject, ask: SendRequestFn): Promise<Result<Sysinfo>>
-  relay(target: OutletTarget, state: 'on' | 'off'): Message
+  describe(response: JsonObject, send: SendRequestFn): Promise<KasaResult<Sysinfo>>
+  relay(target: OutletTarget, state: 'on' | 'off'): KasaRequest
   /** The methods for reading watts, starting with the most precise. */
   readonly meters: readonly Meter[]
   readonly timers: {
-    clear(target: OutletTarget): Message
+    clear(target: OutletTarget): KasaRequest
     /** Returns the request for a rule that turns the outlet on after `seconds`. An outlet holds one rule. */
-    add(target: OutletTarget, seconds: number): Message
-    list(target: OutletTarget): Message
+    add(target: OutletTarget, seconds: number): KasaRequest
+    list(target: OutletTarget): KasaRequest
     /** Reports whether the list has an active rule that turns the outlet on, or undefined if that is unclear. */
-    turnsOn(list: JsonObject): boolean | undefined
+    hasTurnOnRule(list: JsonObject): boolean | undefined
     /** The error codes for adding a timer that may mean that the outlet already has one. */
-    readonly fullCodes: readonly number[]
+    readonly timerExistsCodes: readonly number[]
   }
 }
 
@@ -98,7 +98,7 @@ export function unsupportedTypeReason(type: string): string | undefined {
   return `it is a ${kind}, not a plug or a power strip`
 }
 
-export const wattsOf = (value: unknown, unitsPerWatt: number): number | undefined =>
+export const toWatts = (value: unknown, unitsPerWatt: number): number | undefined =>
   typeof value === 'number' && Number.isFinite(value) && value >= 0 ? value / unitsPerWatt : undefined
 
 const MAX_TEXT_CHARACTERS = 64
@@ -110,6 +110,6 @@ export function sanitizeText(text: string): string {
 }
 
 export const aliasField = (alias: string | undefined): { alias?: string } => {
-  const tamed = alias === undefined ? '' : sanitizeText(alias)
-  return tamed === '' ? {} : { alias: tamed }
+  const sanitized = alias === undefined ? '' : sanitizeText(alias)
+  return sanitized === '' ? {} : { alias: sanitized }
 }

@@ -7,23 +7,23 @@ export type ParsedSysinfo =
   | { readonly ok: true; readonly value: Sysinfo }
   | { readonly ok: false; readonly odd: string }
 
-const CHILD_ID = /^[0-9A-Za-z_-]+$/
+const CHILD_ID_PATTERN = /^[0-9A-Za-z_-]+$/
 
 /**
  * Returns the target with a child's full ID, which is usually the device ID followed by two digits. Firmware 1.1.2 has
  * been seen to report only the two digits, in which case the device ID is prepended.
  */
 export function childTarget(deviceId: string, id: string): ChildTarget {
-  assert.match(id, CHILD_ID)
+  assert.match(id, CHILD_ID_PATTERN)
   return { kind: 'child', childId: id.length <= 2 ? `${deviceId}${id.padStart(2, '0')}` : id }
 }
 
-const isChildId = (id: string): boolean => CHILD_ID.test(id)
+const isChildId = (id: string): boolean => CHILD_ID_PATTERN.test(id)
 
 /**
  * These models are never treated as single plugs, because a command that names no outlet may switch all their outlets.
  */
-const STRIP_MODEL = /^(?:HS107|HS300|KP200|KP303|KP400|EP40)/i
+const STRIP_MODEL_PATTERN = /^(?:HS107|HS300|KP200|KP303|KP400|EP40)/i
 
 const optionalText = z.string().optional().catch(undefined)
 
@@ -41,14 +41,14 @@ const sysinfoSchema = z.looseObject({
 
 type RawSysinfo = z.infer<typeof sysinfoSchema>
 
-const stateOf = (value: unknown): OutletReading['state'] => (value === 1 ? 'on' : value === 0 ? 'off' : 'unknown')
+const toRelayState = (value: unknown): OutletReading['state'] => (value === 1 ? 'on' : value === 0 ? 'off' : 'unknown')
 
 /**
  * Parses the reply to `system.get_sysinfo`. It is strict about the fields that commands rely on (the device ID and a
  * complete list of distinct children) and lenient about the rest. Outlets are numbered from 0.
  */
-export function parseSysinfo(answer: unknown): ParsedSysinfo {
-  const parsed = sysinfoSchema.safeParse(answer)
+export function parseSysinfo(response: unknown): ParsedSysinfo {
+  const parsed = sysinfoSchema.safeParse(response)
   if (!parsed.success) {
     const path = parsed.error.issues[0]?.path.join('.') ?? ''
     return { ok: false, odd: `the get_sysinfo response has no valid ${path === '' ? 'content' : path}` }
@@ -62,7 +62,7 @@ export function parseSysinfo(answer: unknown): ParsedSysinfo {
     model: sanitizeText(info.model ?? '') || 'unknown model',
     ...(firmware === '' ? {} : { firmware: sanitizeText(firmware) }),
     ...aliasField(info.alias),
-    metered: info.feature === undefined || info.feature.split(':').includes('ENE'),
+    hasEnergyMeter: info.feature === undefined || info.feature.split(':').includes('ENE'),
     outlets,
   }
   return { ok: true, value }
@@ -74,13 +74,13 @@ function parseStripOutlets(info: RawSysinfo): Outlet[] | string {
     return `the get_sysinfo response declares ${info.child_num} outlets but lists ${children.length}`
   }
   if (!children.every(({ id }) => isChildId(id))) return 'the get_sysinfo response lists an outlet without a valid ID'
-  const addressed = children.map((child) => ({ child, target: childTarget(info.deviceId, child.id) }))
-  if (new Set(addressed.map(({ target }) => target.childId)).size !== children.length) {
+  const entries = children.map((child) => ({ child, target: childTarget(info.deviceId, child.id) }))
+  if (new Set(entries.map(({ target }) => target.childId)).size !== children.length) {
     return 'the get_sysinfo response lists an outlet twice'
   }
-  return sortBySocketNumber(addressed).map(({ child, target }, index) => ({
+  return sortBySocketNumber(entries).map(({ child, target }, index) => ({
     outlet: String(index),
-    state: stateOf(child.state),
+    state: toRelayState(child.state),
     ...aliasField(child.alias),
     target,
   }))
@@ -97,7 +97,8 @@ function sortBySocketNumber<T extends { readonly target: { readonly childId: str
 
 function parsePlugOutlet(info: RawSysinfo): Outlet[] | string {
   const { model = '', child_num: childNum = 0 } = info
-  if (childNum > 0 || STRIP_MODEL.test(model)) return 'the get_sysinfo response does not list the power strip’s outlets'
+  if (childNum > 0 || STRIP_MODEL_PATTERN.test(model))
+    return 'the get_sysinfo response does not list the power strip’s outlets'
   if (info.relay_state === undefined) return 'the get_sysinfo response has no children or relay_state field'
-  return [{ outlet: '0', state: stateOf(info.relay_state), ...aliasField(info.alias), target: { kind: 'plug' } }]
+  return [{ outlet: '0', state: toRelayState(info.relay_state), ...aliasField(info.alias), target: { kind: 'plug' } }]
 }

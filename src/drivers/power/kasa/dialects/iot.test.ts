@@ -1,7 +1,14 @@
 import { describe, expect, test } from 'vitest'
 import { parseJsonObject } from '../../../../core/json.ts'
 import { sanitizeText } from './dialect.ts'
-import { addTimerMessage, hasTurnOnRule, meterMessage, parseWatts, relayMessage, sysinfoMessage } from './iot.ts'
+import {
+  buildAddTimerMessage,
+  buildMeterMessage,
+  buildRelayMessage,
+  buildSysinfoMessage,
+  hasTurnOnRule,
+  parseWatts,
+} from './iot.ts'
 import { childTarget, parseSysinfo } from './iot-sysinfo.ts'
 
 const deviceId = '8006AAAABBBBCCCCDDDDEEEEFFFF00001111AB12'
@@ -15,20 +22,20 @@ const childIds = (info: unknown) => {
 
 describe('messages', () => {
   test('a command carries exactly one child', () => {
-    expect(relayMessage(target('03'), 'off').text).toBe(
+    expect(buildRelayMessage(target('03'), 'off').text).toBe(
       `{"context":{"child_ids":["${deviceId}03"]},"system":{"set_relay_state":{"state":0}}}`,
     )
-    expect(meterMessage(target('00')).text).toBe(
+    expect(buildMeterMessage(target('00')).text).toBe(
       `{"context":{"child_ids":["${deviceId}00"]},"emeter":{"get_realtime":{}}}`,
     )
-    expect(addTimerMessage(target('01'), 660).text).toBe(
+    expect(buildAddTimerMessage(target('01'), 660).text).toBe(
       `{"context":{"child_ids":["${deviceId}01"]},` +
         '"count_down":{"add_rule":{"enable":1,"delay":660,"act":1,"name":"restore"}}}',
     )
   })
 
   test('a command to a plug has no context', () => {
-    expect(relayMessage({ kind: 'plug' }, 'on').text).toBe('{"system":{"set_relay_state":{"state":1}}}')
+    expect(buildRelayMessage({ kind: 'plug' }, 'on').text).toBe('{"system":{"set_relay_state":{"state":1}}}')
   })
 
   test('a short child ID is completed, and a full one is left unchanged', () => {
@@ -51,7 +58,7 @@ describe('get_sysinfo', () => {
     )
     expect(parsed).toMatchObject({
       ok: true,
-      value: { deviceId, model: 'HS300(US)', firmware: '2.0 / 1.1.2', alias: 'rack', metered: true },
+      value: { deviceId, model: 'HS300(US)', firmware: '2.0 / 1.1.2', alias: 'rack', hasEnergyMeter: true },
     })
     expect(parsed.ok && parsed.value.outlets.map(({ outlet, state, alias }) => `${outlet} ${alias} ${state}`)).toEqual([
       '0 a0 off',
@@ -77,11 +84,13 @@ describe('get_sysinfo', () => {
 
   test('optional sysinfo fields may be missing or invalid', () => {
     const parsed = parseSysinfo({ deviceId, relay_state: 1, model: 7, alias: null, feature: 3 })
-    expect(parsed).toMatchObject({ ok: true, value: { model: 'unknown model', metered: true } })
+    expect(parsed).toMatchObject({ ok: true, value: { model: 'unknown model', hasEnergyMeter: true } })
   })
 
   test('a device has no meter if its features do not list one', () => {
-    expect(parseSysinfo({ deviceId, relay_state: 1, feature: 'TIM' })).toMatchObject({ value: { metered: false } })
+    expect(parseSysinfo({ deviceId, relay_state: 1, feature: 'TIM' })).toMatchObject({
+      value: { hasEnergyMeter: false },
+    })
   })
 
   test('a plug is outlet 0', () => {
@@ -108,7 +117,7 @@ describe('get_sysinfo', () => {
 })
 
 describe('replies', () => {
-  const relay = relayMessage(target('00'), 'on')
+  const relay = buildRelayMessage(target('00'), 'on')
 
   test.each([
     ['in the method', { system: { set_relay_state: { err_code: -14, err_msg: 'entry not exist' } } }, -14],
@@ -133,7 +142,7 @@ describe('replies', () => {
   })
 
   test('a reply to a read needs no error code', () => {
-    expect(sysinfoMessage().read({ system: { get_sysinfo: { deviceId } } })).toMatchObject({ kind: 'answer' })
+    expect(buildSysinfoMessage().read({ system: { get_sysinfo: { deviceId } } })).toMatchObject({ kind: 'answer' })
   })
 
   test.each([

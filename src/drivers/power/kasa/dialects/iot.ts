@@ -5,12 +5,12 @@ import {
   type Dialect,
   failed,
   type JsonObject,
-  type Message,
+  type KasaRequest,
   type OutletTarget,
   type ParsedReply,
   sanitizeText,
+  toWatts,
   unsupportedTypeReason,
-  wattsOf,
 } from './dialect.ts'
 import { parseSysinfo } from './iot-sysinfo.ts'
 
@@ -27,30 +27,31 @@ function buildMessage(
   method: string,
   parameters: object,
   changes: boolean,
-): Message {
+): KasaRequest {
   const body = { [module]: { [method]: parameters } }
   // Each command addresses a single outlet. If a command names several, hardware version 2.0 switches only the first
   // but still reports success.
-  const addressed = typeof target === 'object' && target.kind === 'child'
-  const whole = addressed ? { context: { child_ids: [target.childId] }, ...body } : body
-  return { text: JSON.stringify(whole), changes, read: (reply) => parseReply({ module, method, changes }, reply) }
+  const isChild = typeof target === 'object' && target.kind === 'child'
+  const payload = isChild ? { context: { child_ids: [target.childId] }, ...body } : body
+  return { text: JSON.stringify(payload), changes, read: (reply) => parseReply({ module, method, changes }, reply) }
 }
 
-export const sysinfoMessage = (): Message => buildMessage('device', 'system', 'get_sysinfo', {}, false)
+export const buildSysinfoMessage = (): KasaRequest => buildMessage('device', 'system', 'get_sysinfo', {}, false)
 
 /**
  * Builds a switch command. A strip may switch every outlet if the `context` field is missing, so the field is omitted
  * only for a device that is known to be a single plug.
  */
-export function relayMessage(target: OutletTarget, state: 'on' | 'off'): Message {
-  const built = buildMessage(target, 'system', 'set_relay_state', { state: state === 'on' ? 1 : 0 }, true)
-  assert(target.kind === 'plug' || built.text.startsWith(`{"context":{"child_ids":["${target.childId}"]}`))
-  return built
+export function buildRelayMessage(target: OutletTarget, state: 'on' | 'off'): KasaRequest {
+  const message = buildMessage(target, 'system', 'set_relay_state', { state: state === 'on' ? 1 : 0 }, true)
+  assert(target.kind === 'plug' || message.text.startsWith(`{"context":{"child_ids":["${target.childId}"]}`))
+  return message
 }
 
-export const meterMessage = (target: OutletTarget): Message => buildMessage(target, 'emeter', 'get_realtime', {}, false)
+export const buildMeterMessage = (target: OutletTarget): KasaRequest =>
+  buildMessage(target, 'emeter', 'get_realtime', {}, false)
 
-export const addTimerMessage = (target: OutletTarget, seconds: number): Message =>
+export const buildAddTimerMessage = (target: OutletTarget, seconds: number): KasaRequest =>
   buildMessage(target, 'count_down', 'add_rule', { enable: 1, delay: seconds, act: 1, name: 'restore' }, true)
 
 const recordSchema = z.record(z.string(), z.unknown())
@@ -79,7 +80,7 @@ function parseReply(message: { module: string; method: string; changes: boolean 
     return {
       kind: 'malformed',
       odd: `the response has no result for ${message.module}.${message.method}`,
-      otherDialect: 'error_code' in reply,
+      isProtocolMismatch: 'error_code' in reply,
     }
   }
   if (message.changes && method.err_code !== 0) {
@@ -91,8 +92,8 @@ function parseReply(message: { module: string; method: string; changes: boolean 
 /**
  * Returns the watts in a reply to `emeter.get_realtime`. Newer firmware reports milliwatts, and older firmware watts.
  */
-export function parseWatts(answer: JsonObject): number | undefined {
-  return wattsOf(answer.power_mw, 1000) ?? wattsOf(answer.power, 1)
+export function parseWatts(response: JsonObject): number | undefined {
+  return toWatts(response.power_mw, 1000) ?? toWatts(response.power, 1)
 }
 
 const ruleListSchema = z.looseObject({
@@ -100,28 +101,28 @@ const ruleListSchema = z.looseObject({
 })
 
 /** Reports whether a reply to `count_down.get_rules` has an active turn-on rule, or undefined if that is unclear. */
-export function hasTurnOnRule(answer: JsonObject): boolean | undefined {
-  const list = ruleListSchema.safeParse(answer).data?.rule_list
+export function hasTurnOnRule(response: JsonObject): boolean | undefined {
+  const list = ruleListSchema.safeParse(response).data?.rule_list
   return list?.some((rule) => rule.enable !== 0 && rule.act === 1)
 }
 
 /** The JSON protocol of the original Kasa devices, such as the HS300. */
 export const iotDialect: Dialect = {
-  greeting: sysinfoMessage,
-  async describe(answer) {
-    const parsed = parseSysinfo(answer)
+  greeting: buildSysinfoMessage,
+  async describe(response) {
+    const parsed = parseSysinfo(response)
     if (parsed.ok) return parsed
-    const type = answer.mic_type ?? answer.type
-    const why = typeof type === 'string' ? unsupportedTypeReason(type) : undefined
-    return why === undefined ? failed('malformed-answer', parsed.odd) : failed('not-supported', why)
+    const type = response.mic_type ?? response.type
+    const reason = typeof type === 'string' ? unsupportedTypeReason(type) : undefined
+    return reason === undefined ? failed('malformed-answer', parsed.odd) : failed('not-supported', reason)
   },
-  relay: relayMessage,
-  meters: [{ message: meterMessage, watts: parseWatts }],
+  relay: buildRelayMessage,
+  meters: [{ message: buildMeterMessage, watts: parseWatts }],
   timers: {
     clear: (target) => buildMessage(target, 'count_down', 'delete_all_rules', {}, true),
-    add: addTimerMessage,
+    add: buildAddTimerMessage,
     list: (target) => buildMessage(target, 'count_down', 'get_rules', {}, false),
-    turnsOn: hasTurnOnRule,
-    fullCodes: [-10],
+    hasTurnOnRule,
+    timerExistsCodes: [-10],
   },
 }

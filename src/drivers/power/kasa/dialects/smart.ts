@@ -1,23 +1,23 @@
 import { randomBytes } from 'node:crypto'
 import { z } from 'zod'
 import { isRecord } from '../../../../core/json.ts'
-import { reportedFaults } from '../../../../ports/power-device.ts'
+import { buildReportedFaults } from '../../../../ports/power-device.ts'
 import {
   aliasField,
   type Dialect,
   failed,
   type JsonObject,
-  type Message,
+  type KasaRequest,
+  type KasaResult,
   type Meter,
   type Outlet,
   type OutletTarget,
   type ParsedReply,
-  type Result,
   type SendRequestFn,
   type Sysinfo,
   sanitizeText,
+  toWatts,
   unsupportedTypeReason,
-  wattsOf,
 } from './dialect.ts'
 
 /*
@@ -25,16 +25,16 @@ import {
  * tests/fixtures/smart). The countdown rules are based on the Rust crate tapo at 6fb8d66.
  */
 
-const UNKNOWN_METHOD = -1002
+const UNKNOWN_METHOD_CODE = -1002
 const ERROR_TEXTS: Readonly<Record<number, string>> = {
-  [UNKNOWN_METHOD]: 'unknown method',
+  [UNKNOWN_METHOD_CODE]: 'unknown method',
   [-1008]: 'invalid parameters',
 }
 /**
  * These errors are transient: the session timed out or expired, the transport is unavailable or failed, or the device
  * is busy.
  */
-const TRANSIENT_ERRORS = [9999, -40_401, 1002, 1112, -1301]
+const TRANSIENT_ERROR_CODES = [9999, -40_401, 1002, 1112, -1301]
 
 /** This limit is generous, since the largest strip has six outlets. */
 const MAX_CHILDREN = 64
@@ -42,11 +42,11 @@ const MAX_CHILDREN = 64
 /**
  * These models are never treated as single plugs, because a command that names no outlet may switch all their outlets.
  */
-const STRIP_MODEL = /^(?:P2\d\d|P3\d\d|P400|EP40|HS300|KP303|KS240|TP25)/i
+const STRIP_MODEL_PATTERN = /^(?:P2\d\d|P3\d\d|P400|EP40|HS300|KP303|KS240|TP25)/i
 
 const TERMINAL_UUID = randomBytes(16).toString('base64')
 
-function buildMessage(target: OutletTarget | 'device', method: string, params?: object, changes = false): Message {
+function buildMessage(target: OutletTarget | 'device', method: string, params?: object, changes = false): KasaRequest {
   const isChild = target !== 'device' && target.kind === 'child'
   const call = isChild
     ? { method: 'control_child', params: { device_id: target.childId, requestData: { method, params } } }
@@ -55,46 +55,46 @@ function buildMessage(target: OutletTarget | 'device', method: string, params?: 
     text: JSON.stringify({ ...call, request_time_milis: Date.now(), terminal_uuid: TERMINAL_UUID }),
     changes,
     read(reply) {
-      const answer = parseReply(reply, method)
+      const parsed = parseReply(reply, method)
       // The outer result only says that the strip forwarded the call to the outlet, so the nested result is checked
       // too.
-      return isChild && answer.kind === 'answer' ? parseReply(answer.value.responseData, method) : answer
+      return isChild && parsed.kind === 'answer' ? parseReply(parsed.value.responseData, method) : parsed
     },
   }
 }
 
 function parseReply(reply: unknown, method: string): ParsedReply {
   if (!isRecord(reply) || typeof reply.error_code !== 'number') {
-    return { kind: 'malformed', odd: `the response has no result for ${method}`, otherDialect: isRecord(reply) }
+    return { kind: 'malformed', odd: `the response has no result for ${method}`, isProtocolMismatch: isRecord(reply) }
   }
   const { error_code: errorCode, result } = reply
   if (errorCode === 0) return { kind: 'answer', value: isRecord(result) ? result : {} }
-  if (TRANSIENT_ERRORS.includes(errorCode)) return { kind: 'busy', errorCode }
-  const code = errorCode === UNKNOWN_METHOD ? 'not-supported' : 'refused'
+  if (TRANSIENT_ERROR_CODES.includes(errorCode)) return { kind: 'busy', errorCode }
+  const code = errorCode === UNKNOWN_METHOD_CODE ? 'not-supported' : 'refused'
   return { kind: 'refused', code, errorCode, words: ERROR_TEXTS[errorCode] ?? '' }
 }
 
-const optionalText = z.string().optional().catch(undefined)
+const optionalTextSchema = z.string().optional().catch(undefined)
 
 const relaySchema = z.object({
   device_id: z.string().regex(/^[\w-]{1,128}$/),
   device_on: z.unknown().optional(),
-  nickname: optionalText.transform((encoded) => Buffer.from(encoded ?? '', 'base64').toString()),
+  nickname: optionalTextSchema.transform((encoded) => Buffer.from(encoded ?? '', 'base64').toString()),
   overheated: z.unknown().optional(),
-  overheat_status: optionalText,
-  overcurrent_status: optionalText,
-  power_protection_status: optionalText,
-  auto_off_status: optionalText,
+  overheat_status: optionalTextSchema,
+  overcurrent_status: optionalTextSchema,
+  power_protection_status: optionalTextSchema,
+  auto_off_status: optionalTextSchema,
   default_states: z
-    .object({ type: optionalText, state: z.object({ on: z.unknown() }) })
+    .object({ type: optionalTextSchema, state: z.object({ on: z.unknown() }) })
     .optional()
     .catch(undefined),
 })
 const deviceInfoSchema = relaySchema.extend({
-  type: optionalText,
-  model: optionalText,
-  hw_ver: optionalText,
-  fw_ver: optionalText,
+  type: optionalTextSchema,
+  model: optionalTextSchema,
+  hw_ver: optionalTextSchema,
+  fw_ver: optionalTextSchema,
 })
 const childSchema = relaySchema.extend({ position: z.int().optional() })
 const childListPageSchema = z.object({
@@ -105,57 +105,62 @@ const childListPageSchema = z.object({
 type Child = z.output<typeof childSchema>
 
 /** Returns the outlet's faults. Any status other than `normal` counts, including the `cooldown` after overheating. */
-function faultsOf(info: z.output<typeof relaySchema>): Outlet['faults'] {
-  const isRaised = (status = 'normal') => status !== 'normal'
-  const isHot = info.overheated === true || isRaised(info.overheat_status)
-  const isOverloaded = isRaised(info.overcurrent_status) || isRaised(info.power_protection_status)
+function parseFaults(info: z.output<typeof relaySchema>): Outlet['faults'] {
+  const isAbnormal = (status = 'normal') => status !== 'normal'
+  const isHot = info.overheated === true || isAbnormal(info.overheat_status)
+  const isOverloaded = isAbnormal(info.overcurrent_status) || isAbnormal(info.power_protection_status)
   const { type, state } = info.default_states ?? {}
-  return reportedFaults({
+  return buildReportedFaults({
     tripped: isHot ? 'it reports overheating' : isOverloaded && 'it reports an overload',
     'auto-off': info.auto_off_status === 'on' && '"Auto Off" is enabled',
     'stays-off': type === 'custom' && state?.on === false && 'its "Default State" is off',
   })
 }
 
-function outletOf(info: z.output<typeof relaySchema>, index: number, target: OutletTarget): Outlet {
+function toOutlet(info: z.output<typeof relaySchema>, index: number, target: OutletTarget): Outlet {
   const { device_on: on, nickname } = info
   const state = on === true ? 'on' : on === false ? 'off' : 'unknown'
-  return { outlet: String(index), state, ...aliasField(nickname), faults: faultsOf(info), target }
+  return { outlet: String(index), state, ...aliasField(nickname), faults: parseFaults(info), target }
 }
 
-async function describeDevice(answer: JsonObject, ask: SendRequestFn): Promise<Result<Sysinfo>> {
-  const info = deviceInfoSchema.safeParse(answer).data
+async function describeDevice(response: JsonObject, sendRequest: SendRequestFn): Promise<KasaResult<Sysinfo>> {
+  const info = deviceInfoSchema.safeParse(response).data
   if (info === undefined) return failed('malformed-answer', 'the get_device_info response has no valid device_id')
-  const why = info.type === undefined ? undefined : unsupportedTypeReason(info.type)
-  if (why !== undefined) return failed('not-supported', why)
+  const reason = info.type === undefined ? undefined : unsupportedTypeReason(info.type)
+  if (reason !== undefined) return failed('not-supported', reason)
   const model = sanitizeText(info.model ?? '') || 'unknown model'
   // In python-kasa's recorded responses, every plug has a top-level `device_on` field and no strip has one.
-  const isPlug = info.device_on !== undefined && !STRIP_MODEL.test(model)
-  const outlets: Result<Outlet[]> = isPlug
-    ? { ok: true, value: [outletOf(info, 0, { kind: 'plug' })] }
-    : await fetchStripOutlets(ask)
+  const isPlug = info.device_on !== undefined && !STRIP_MODEL_PATTERN.test(model)
+  const outlets: KasaResult<Outlet[]> = isPlug
+    ? { ok: true, value: [toOutlet(info, 0, { kind: 'plug' })] }
+    : await fetchStripOutlets(sendRequest)
   if (!outlets.ok) return outlets
   const firmware = sanitizeText([info.hw_ver, info.fw_ver].filter(Boolean).join(' / ')) || undefined
-  return { ok: true, value: { deviceId: info.device_id, model, firmware, metered: true, outlets: outlets.value } }
+  return {
+    ok: true,
+    value: { deviceId: info.device_id, model, firmware, hasEnergyMeter: true, outlets: outlets.value },
+  }
 }
 
-async function fetchStripOutlets(ask: SendRequestFn): Promise<Result<Outlet[]>> {
+async function fetchStripOutlets(sendRequest: SendRequestFn): Promise<KasaResult<Outlet[]>> {
   const children: Child[] = []
-  let sum = 1
-  while (children.length < sum) {
-    const asked = await ask(buildMessage('device', 'get_child_device_list', { start_index: children.length }))
-    if (!asked.ok) return asked
-    const page = childListPageSchema.safeParse(asked.value).data
+  let total = 1
+  while (children.length < total) {
+    const response = await sendRequest(
+      buildMessage('device', 'get_child_device_list', { start_index: children.length }),
+    )
+    if (!response.ok) return response
+    const page = childListPageSchema.safeParse(response.value).data
     if (page === undefined)
       return failed('malformed-answer', 'the device returned an incomplete or invalid outlet list')
     children.push(...page.child_device_list)
-    sum = page.sum
+    total = page.sum
   }
-  const ordered = children.length === sum ? sortBySocketNumber(children) : undefined
+  const ordered = children.length === total ? sortBySocketNumber(children) : undefined
   if (ordered === undefined) return failed('malformed-answer', 'the outlet list has missing or duplicate entries')
   return {
     ok: true,
-    value: ordered.map((one, index) => outletOf(one, index, { kind: 'child', childId: one.device_id })),
+    value: ordered.map((child, index) => toOutlet(child, index, { kind: 'child', childId: child.device_id })),
   }
 }
 
@@ -166,15 +171,15 @@ async function fetchStripOutlets(ask: SendRequestFn): Promise<Result<Outlet[]>> 
 function sortBySocketNumber(children: readonly Child[]): Child[] | undefined {
   if (new Set(children.map(({ device_id: id }) => id)).size !== children.length) return undefined
   if (children.every(({ position }) => position === undefined)) {
-    return children.toSorted((one, other) => (one.device_id < other.device_id ? -1 : 1))
+    return children.toSorted((child, otherChild) => (child.device_id < otherChild.device_id ? -1 : 1))
   }
   const ordered = children.map((_, index) => children.find(({ position }) => position === index + 1))
-  return ordered.every((one) => one !== undefined) ? ordered : undefined
+  return ordered.every((child) => child !== undefined) ? ordered : undefined
 }
 
 const createMeter = (method: string, field: string, unitsPerWatt: number): Meter => ({
   message: (target) => buildMessage(target, method),
-  watts: (answer) => wattsOf(answer[field], unitsPerWatt),
+  watts: (response) => toWatts(response[field], unitsPerWatt),
 })
 
 const ruleListSchema = z.object({
@@ -196,8 +201,8 @@ export const smartDialect: Dialect = {
     add: (target, delay) =>
       buildMessage(target, 'add_countdown_rule', { delay, desired_states: { on: true }, enable: true }, true),
     list: (target) => buildMessage(target, 'get_countdown_rules', { start_index: 0 }),
-    turnsOn: (list) =>
+    hasTurnOnRule: (list) =>
       ruleListSchema.safeParse(list).data?.rule_list.some((rule) => rule.enable && rule.desired_states.on),
-    fullCodes: [-1802, -1901, -1902],
+    timerExistsCodes: [-1802, -1901, -1902],
   },
 }

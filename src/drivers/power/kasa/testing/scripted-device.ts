@@ -62,12 +62,12 @@ export class ScriptedDevice {
   }
 
   /** Queues the behaviour for the next messages of a stage, in order. */
-  script(stage: Stage, ...deeds: (ScriptedFault | 'ok')[]): void {
-    this.#queuedFaults.set(stage, [...(this.#queuedFaults.get(stage) ?? []), ...deeds])
+  script(stage: Stage, ...faults: (ScriptedFault | 'ok')[]): void {
+    this.#queuedFaults.set(stage, [...(this.#queuedFaults.get(stage) ?? []), ...faults])
   }
 
-  alwaysFail(stage: Stage, deed: ScriptedFault): void {
-    this.#permanentFaults.set(stage, deed)
+  alwaysFail(stage: Stage, fault: ScriptedFault): void {
+    this.#permanentFaults.set(stage, fault)
   }
 
   stripSysinfo(): Json {
@@ -77,8 +77,8 @@ export class ScriptedDevice {
       state,
     }))
     const firmware = { hw_ver: '2.0', sw_ver: '1.1.2 Build 241220 Rel.171333', feature: 'TIM:ENE' }
-    const named = { model: 'HS300(US)', alias: 'rack', deviceId: this.deviceId }
-    return { ...named, ...firmware, child_num: children.length, children, err_code: 0 }
+    const identity = { model: 'HS300(US)', alias: 'rack', deviceId: this.deviceId }
+    return { ...identity, ...firmware, child_num: children.length, children, err_code: 0 }
   }
 
   async openKlap(): Promise<void> {
@@ -129,27 +129,27 @@ export class ScriptedDevice {
     this.paths.push(path)
     this.cookies.push(request.headers.cookie)
     const stage = /^\/app\/(handshake1|handshake2|request)/.exec(path)?.[1] as Stage
-    const deed = this.#nextFault(stage)
-    if (stage === 'handshake1') this.#handshake1(body, response, deed)
-    else if (stage === 'handshake2') this.#handshake2(body, response, deed)
-    else this.#request(body, path, request, response, deed)
+    const fault = this.#nextFault(stage)
+    if (stage === 'handshake1') this.#handshake1(body, response, fault)
+    else if (stage === 'handshake2') this.#handshake2(body, response, fault)
+    else this.#request(body, path, request, response, fault)
   }
 
-  #handshake1(local: Buffer, response: ServerResponse, deed: ScriptedFault | 'ok'): void {
+  #handshake1(local: Buffer, response: ServerResponse, fault: ScriptedFault | 'ok'): void {
     this.handshakes += 1
     const remote = randomBytes(16)
     const auth = authHash(this.version, this.credentials)
     const cookie = `TP_SESSIONID=${randomBytes(8).toString('hex').toUpperCase()}`
     this.#session = { local, remote, auth, keys: deriveKeys(local, remote, auth), cookie }
     response.setHeader('Set-Cookie', `${cookie};TIMEOUT=${this.cookieTimeout}`)
-    const proof = deed === 'mismatch' ? randomBytes(32) : serverProof(this.version, local, remote, auth)
-    this.#reply(response, deed, Buffer.concat([remote, proof]))
+    const proof = fault === 'mismatch' ? randomBytes(32) : serverProof(this.version, local, remote, auth)
+    this.#reply(response, fault, Buffer.concat([remote, proof]))
   }
 
-  #handshake2(body: Buffer, response: ServerResponse, deed: ScriptedFault | 'ok'): void {
+  #handshake2(body: Buffer, response: ServerResponse, fault: ScriptedFault | 'ok'): void {
     const session = this.#session
-    const known = session !== undefined && clientProof(this.version, session.local, session.remote, session.auth)
-    this.#reply(response, known !== false && body.equals(known) ? deed : { status: 403 }, Buffer.alloc(0))
+    const validAuth = session !== undefined && clientProof(this.version, session.local, session.remote, session.auth)
+    this.#reply(response, validAuth !== false && body.equals(validAuth) ? fault : { status: 403 }, Buffer.alloc(0))
   }
 
   #request(
@@ -157,39 +157,39 @@ export class ScriptedDevice {
     path: string,
     request: IncomingMessage,
     response: ServerResponse,
-    deed: ScriptedFault | 'ok',
+    fault: ScriptedFault | 'ok',
   ): void {
     const seq = Number(/seq=(-?\d+)$/.exec(path)?.[1])
     const session = this.#session
-    const known = session !== undefined && request.headers.cookie === session.cookie
-    const plain = known ? decrypt(session.keys, seq, body) : undefined
-    if (!known || plain?.ok !== true) {
+    const validAuth = session !== undefined && request.headers.cookie === session.cookie
+    const decrypted = validAuth ? decrypt(session.keys, seq, body) : undefined
+    if (!validAuth || decrypted?.ok !== true) {
       this.#reply(response, { status: 403 }, body)
       return
     }
-    const text = this.#execute(plain.text)
-    if (deed === 'ends-session') this.#session = undefined
-    const sealed = encrypt(session.keys, seq, deed === 'not-json' ? 'no { json' : text)
-    if (deed === 'wrong-signature') sealed[0] = (sealed[0] as number) ^ 1
-    this.#reply(response, deed, sealed)
+    const text = this.#execute(decrypted.text)
+    if (fault === 'ends-session') this.#session = undefined
+    const encrypted = encrypt(session.keys, seq, fault === 'not-json' ? 'no { json' : text)
+    if (fault === 'wrong-signature') encrypted[0] = (encrypted[0] as number) ^ 1
+    this.#reply(response, fault, encrypted)
   }
 
-  #reply(response: ServerResponse, deed: ScriptedFault | 'ok', body: Buffer): void {
+  #reply(response: ServerResponse, fault: ScriptedFault | 'ok', body: Buffer): void {
     const socket = response.socket as Socket
-    if (typeof deed === 'object') response.writeHead(deed.status).end()
-    else if (deed === 'hang-up') socket.destroy()
-    else if (deed === 'flood') response.writeHead(200).end(Buffer.alloc(4_000_000))
-    else if (deed === 'garbage') socket.end('\x00\x01 this is not HTTP\r\n\r\n')
-    else if (deed === 'cut') {
+    if (typeof fault === 'object') response.writeHead(fault.status).end()
+    else if (fault === 'hang-up') socket.destroy()
+    else if (fault === 'flood') response.writeHead(200).end(Buffer.alloc(4_000_000))
+    else if (fault === 'garbage') socket.end('\x00\x01 this is not HTTP\r\n\r\n')
+    else if (fault === 'cut') {
       response.writeHead(200, { 'Content-Length': body.length + 16 })
       response.write(body, () => socket.destroySoon())
-    } else if (deed === 'doubled') {
-      const whole = Buffer.concat([
+    } else if (fault === 'doubled') {
+      const rawResponse = Buffer.concat([
         Buffer.from(`HTTP/1.1 200 OK\r\nConnection: close\r\nContent-Length: ${body.length}\r\n\r\n`),
         body,
       ])
-      socket.write(Buffer.concat([whole, whole]))
-    } else if (deed !== 'no-reply') response.writeHead(200, { 'Content-Length': body.length }).end(body)
+      socket.write(Buffer.concat([rawResponse, rawResponse]))
+    } else if (fault !== 'no-reply') response.writeHead(200, { 'Content-Length': body.length }).end(body)
   }
 
   #onLegacy(socket: Socket): void {
@@ -199,14 +199,14 @@ export class ScriptedDevice {
       const frame = readFrame(received, 65_536)
       if (frame.kind !== 'complete') return
       this.legacyRequestCount += 1
-      const deed = this.#nextFault('legacy')
+      const fault = this.#nextFault('legacy')
       const reply = xorFrame(this.#execute(frame.text))
-      if (deed === 'no-reply') return
-      if (deed === 'hang-up') socket.destroy()
-      else if (deed === 'garbage') socket.end(Buffer.from('HTTP/1.1 400 Bad Request\r\n\r\n'))
-      else if (deed === 'cut') socket.end(reply.subarray(0, reply.length >> 1))
-      else if (deed === 'not-json') socket.end(xorFrame('no { json'))
-      else if (deed === 'doubled') socket.end(Buffer.concat([reply, reply]))
+      if (fault === 'no-reply') return
+      if (fault === 'hang-up') socket.destroy()
+      else if (fault === 'garbage') socket.end(Buffer.from('HTTP/1.1 400 Bad Request\r\n\r\n'))
+      else if (fault === 'cut') socket.end(reply.subarray(0, reply.length >> 1))
+      else if (fault === 'not-json') socket.end(xorFrame('no { json'))
+      else if (fault === 'doubled') socket.end(Buffer.concat([reply, reply]))
       else this.#writeInPieces(socket, reply)
     })
   }
@@ -231,7 +231,8 @@ export class ScriptedDevice {
     if (system?.set_relay_state !== undefined) {
       const { state } = system.set_relay_state as { state: number }
       // Like a real strip, it switches all outlets if the command has no context.
-      for (const each of this.states.keys()) if (index === -1 || index === each) this.states[each] = state
+      for (const outletIndex of this.states.keys())
+        if (index === -1 || index === outletIndex) this.states[outletIndex] = state
       return { system: { set_relay_state: { err_code: 0 } } }
     }
     if (emeter !== undefined) return { emeter: { get_realtime: { power_mw: 1000 * (index + 1), err_code: 0 } } }

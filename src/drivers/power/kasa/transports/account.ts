@@ -18,16 +18,16 @@ type ConfiguredAccount = { readonly username?: string | Secret | undefined; read
 
 /** The configured TP-Link account. Its secrets are read each time they are used. */
 export class Account {
-  readonly #configured: ConfiguredAccount
-  #acceptedName: string | undefined
+  readonly #config: ConfiguredAccount
+  #acceptedUsername: string | undefined
 
-  constructor(configured: ConfiguredAccount) {
-    this.#configured = configured
+  constructor(config: ConfiguredAccount) {
+    this.#config = config
   }
 
   /** Returns the credentials, or a message without secrets that explains why they are unavailable. */
   read(): Credentials | string {
-    const { username, password } = this.#configured
+    const { username, password } = this.#config
     if (username === undefined || password === undefined) return 'no username and password are configured'
     try {
       return { username: typeof username === 'string' ? username : username.reveal(), password: password.reveal() }
@@ -42,31 +42,31 @@ export class Account {
    * login.
    */
   *candidates(): Generator<Credentials> {
-    const own = this.read()
-    if (typeof own === 'string') return yield* DEFAULT_ACCOUNTS
-    yield* [own, ...DEFAULT_ACCOUNTS]
-    for (const username of capitalizations(own.username)) yield { ...own, username }
+    const credentials = this.read()
+    if (typeof credentials === 'string') return yield* DEFAULT_ACCOUNTS
+    yield* [credentials, ...DEFAULT_ACCOUNTS]
+    for (const username of listCapitalizations(credentials.username)) yield { ...credentials, username }
   }
 
   /** Remembers the capitalization that the device accepted, for protocols in which only one spelling can be tried. */
   rememberAccepted({ username }: Credentials): void {
-    this.#acceptedName = username
+    this.#acceptedUsername = username
   }
 
   /** Returns the same as `read`, but with the capitalization that the device has accepted. */
-  likeliestCredentials(): Credentials | string {
-    const own = this.read()
-    const username = this.#acceptedName
-    return typeof own !== 'string' && username?.toLowerCase() === own.username.toLowerCase()
-      ? { ...own, username }
-      : own
+  preferredCredentials(): Credentials | string {
+    const credentials = this.read()
+    const username = this.#acceptedUsername
+    return typeof credentials !== 'string' && username?.toLowerCase() === credentials.username.toLowerCase()
+      ? { ...credentials, username }
+      : credentials
   }
 
   /** Returns the message for a device that rejected both this account and the default accounts. */
   refusal(): string {
-    const own = this.read()
-    return typeof own === 'string'
-      ? `the device rejected the default credentials, and ${own}`
+    const credentials = this.read()
+    return typeof credentials === 'string'
+      ? `the device rejected the default credentials, and ${credentials}`
       : 'the device rejected both the configured username and password and the default credentials'
   }
 }
@@ -75,8 +75,8 @@ export class Account {
  * Returns the possible capitalizations of an email address, with each word in lower case, capitalized or in upper case.
  * TP-Link's cloud ignores case, but devices do not.
  */
-function capitalizations(address: string): string[] {
-  let found = ['']
+function listCapitalizations(address: string): string[] {
+  let variants = ['']
   for (const [index, word] of address
     .toLowerCase()
     .split(/(?<![a-z])(?=[a-z])/)
@@ -85,7 +85,7 @@ function capitalizations(address: string): string[] {
       index < MAX_RECAPITALIZED_WORDS
         ? [word, word.charAt(0).toUpperCase() + word.slice(1), word.toUpperCase()]
         : [word]
-    found = found.flatMap((start) => forms.map((form) => start + form))
+    variants = variants.flatMap((prefix) => forms.map((form) => prefix + form))
   }
-  return found
+  return variants
 }

@@ -57,12 +57,12 @@ export function aesHandshake(
   { endpoint, account }: TransportContext,
   { mayRevealPassword }: { mayRevealPassword: boolean },
 ): Handshake {
-  let pair: KeyPairKeyObjectResult | undefined
+  let keyPair: KeyPairKeyObjectResult | undefined
   return async (signal) => {
-    pair ??= await promisify(generateKeyPair)('rsa', { modulusLength: 1024 })
-    for (const params of loginCandidates(account, mayRevealPassword)) {
+    keyPair ??= await promisify(generateKeyPair)('rsa', { modulusLength: 1024 })
+    for (const params of buildLoginCandidates(account, mayRevealPassword)) {
       // Each attempt needs a new tunnel, because a rejected login closes it.
-      const tunnel = await openTunnel(endpoint, pair, signal)
+      const tunnel = await openTunnel(endpoint, keyPair, signal)
       if (!tunnel.ok) return tunnel
       const session = await logIn(tunnel.value, params, signal)
       if (session !== 'refused') return session
@@ -72,26 +72,29 @@ export function aesHandshake(
   }
 }
 
-function loginCandidates(account: Account, mayRevealPassword: boolean): object[] {
-  const own = account.likeliestCredentials()
-  const spelled =
-    typeof own === 'string'
+function buildLoginCandidates(account: Account, mayRevealPassword: boolean): object[] {
+  const credentials = account.preferredCredentials()
+  const caseVariants =
+    typeof credentials === 'string'
       ? []
-      : [...new Set([own.username, own.username.toLowerCase()])].map((username) => ({ ...own, username }))
+      : [...new Set([credentials.username, credentials.username.toLowerCase()])].map((username) => ({
+          ...credentials,
+          username,
+        }))
   const base64 = (text: string) => Buffer.from(text).toString('base64')
-  return [...spelled, TAPO_DEFAULT_ACCOUNT].flatMap(({ username: name, password }) => {
+  return [...caseVariants, TAPO_DEFAULT_ACCOUNT].flatMap(({ username: name, password }) => {
     const username = base64(hash('sha1', name))
-    const hashed = { username, password2: base64(hash('sha1', password)) }
-    return mayRevealPassword ? [hashed, { username, password: base64(password) }] : [hashed]
+    const hashedLogin = { username, password2: base64(hash('sha1', password)) }
+    return mayRevealPassword ? [hashedLogin, { username, password: base64(password) }] : [hashedLogin]
   })
 }
 
 async function openTunnel(
   endpoint: Endpoint,
-  pair: KeyPairKeyObjectResult,
+  keyPair: KeyPairKeyObjectResult,
   signal: AbortSignal,
 ): Promise<StepResult<Tunnel>> {
-  const der = pair.publicKey.export({ type: 'spki', format: 'der' }).toString('base64')
+  const der = keyPair.publicKey.export({ type: 'spki', format: 'der' }).toString('base64')
   const params = { key: `-----BEGIN PUBLIC KEY-----\n${der}\n-----END PUBLIC KEY-----\n` }
   const reply = await post(
     endpoint,
@@ -100,16 +103,16 @@ async function openTunnel(
     HEADERS,
     signal,
   )
-  const answer = parseFirstReply(reply, 'AES')
-  if (!answer.ok) return answer
-  const wrapped = envelopeSchema.safeParse(answer.value).data?.result?.key
-  if (!reply.ok || wrapped === undefined) return handshakeFailure('foreign', 'the device does not support AES')
-  const secret = decryptSessionKey(wrapped, pair.privateKey)
+  const parsed = parseFirstReply(reply, 'AES')
+  if (!parsed.ok) return parsed
+  const encryptedKey = envelopeSchema.safeParse(parsed.value).data?.result?.key
+  if (!reply.ok || encryptedKey === undefined) return handshakeFailure('foreign', 'the device does not support AES')
+  const secret = decryptSessionKey(encryptedKey, keyPair.privateKey)
   if (secret === undefined) return handshakeFailure('garbage', 'could not decrypt the key in the AES handshake')
   // Some firmware omits the `TP_` prefix when it sets the cookie.
-  const given = parseSessionCookie(reply.setCookie.map((line) => line.replace(/^SESSIONID=/, 'TP_SESSIONID=')))
-  const headers = given === undefined ? HEADERS : { ...HEADERS, Cookie: given.cookie }
-  const timeoutSeconds = given?.timeoutSeconds ?? DEFAULT_TIMEOUT_SECONDS
+  const sessionCookie = parseSessionCookie(reply.setCookie.map((line) => line.replace(/^SESSIONID=/, 'TP_SESSIONID=')))
+  const headers = sessionCookie === undefined ? HEADERS : { ...HEADERS, Cookie: sessionCookie.cookie }
+  const timeoutSeconds = sessionCookie?.timeoutSeconds ?? DEFAULT_TIMEOUT_SECONDS
   return {
     ok: true,
     value: { endpoint, headers, timeoutSeconds, key: secret.subarray(0, 16), iv: secret.subarray(16) },
@@ -120,9 +123,9 @@ async function openTunnel(
  * Returns the last 32 bytes of the PKCS#1 v1.5 block. The padding is not checked, to avoid a padding oracle; a wrong
  * key fails later.
  */
-function decryptSessionKey(wrapped: string, key: KeyObject): Buffer | undefined {
+function decryptSessionKey(encryptedKey: string, key: KeyObject): Buffer | undefined {
   try {
-    return privateDecrypt({ key, padding: constants.RSA_NO_PADDING }, Buffer.from(wrapped, 'base64')).subarray(-32)
+    return privateDecrypt({ key, padding: constants.RSA_NO_PADDING }, Buffer.from(encryptedKey, 'base64')).subarray(-32)
   } catch {
     return undefined
   }
@@ -132,34 +135,34 @@ async function logIn(tunnel: Tunnel, params: object, signal: AbortSignal): Promi
   const login = JSON.stringify({ method: 'login_device', params, request_time_milis: Date.now() })
   const reply = await createRequestSender(tunnel, '/app')(login, signal, alwaysSend)
   if (!reply.ok) return handshakeFailure(reply.cause, reply.what)
-  const answer = envelopeSchema.safeParse(parseJson(reply.text)).data
-  if (answer !== undefined && LOGIN_REJECTED_CODES.includes(answer.error_code)) return 'refused'
-  const token = answer?.result?.token
+  const envelope = envelopeSchema.safeParse(parseJson(reply.text)).data
+  if (envelope !== undefined && LOGIN_REJECTED_CODES.includes(envelope.error_code)) return 'refused'
+  const token = envelope?.result?.token
   if (token === undefined) return handshakeFailure('garbage', 'the AES login response has no token')
   const request = createRequestSender(tunnel, `/app?token=${encodeURIComponent(token)}`)
   return { ok: true, value: { timeoutSeconds: tunnel.timeoutSeconds, request } }
 }
 
 function createRequestSender({ endpoint, headers, key, iv }: Tunnel, path: string): Session['request'] {
-  return async (question, signal, mayLeave) => {
+  return async (payload, signal, canSend) => {
     const cipher = createCipheriv('aes-128-cbc', key, iv)
-    const request = Buffer.concat([cipher.update(question), cipher.final()]).toString('base64')
+    const request = Buffer.concat([cipher.update(payload), cipher.final()]).toString('base64')
     const body = Buffer.from(JSON.stringify({ method: 'securePassthrough', params: { request } }))
-    const reply = await post(endpoint, path, body, headers, signal, mayLeave)
+    const reply = await post(endpoint, path, body, headers, signal, canSend)
     if (!reply.ok) return requestFailure(reply.cause, reply.what, reply.connected)
-    const answer = envelopeSchema.safeParse(parseJson(reply.body.toString())).data
-    if (answer === undefined)
+    const envelope = envelopeSchema.safeParse(parseJson(reply.body.toString())).data
+    if (envelope === undefined)
       return requestFailure('garbage', `the response (HTTP ${reply.status}) is not an AES message`)
-    if (answer.error_code !== 0) {
+    if (envelope.error_code !== 0) {
       return requestFailure(
         'session-lost',
-        `the device returned error ${answer.error_code} for a request in an open session`,
+        `the device returned error ${envelope.error_code} for a request in an open session`,
       )
     }
     try {
       const decipher = createDecipheriv('aes-128-cbc', key, iv)
-      const plain = Buffer.concat([decipher.update(answer.result?.response ?? '', 'base64'), decipher.final()])
-      return { ok: true, text: plain.toString(), via: 'aes' }
+      const plaintext = Buffer.concat([decipher.update(envelope.result?.response ?? '', 'base64'), decipher.final()])
+      return { ok: true, text: plaintext.toString(), via: 'aes' }
     } catch {
       return requestFailure('garbage', 'could not decrypt the response')
     }

@@ -2,7 +2,7 @@ import { parseJsonObject } from '../../../../core/json.ts'
 import {
   alwaysSend,
   COMPATIBILITY_HINT,
-  DEADLINE_PASSED,
+  DEADLINE_PASSED_FAILURE,
   type ExchangeFailure,
   type FailureCause,
   type SendGuard,
@@ -59,33 +59,33 @@ export class TransportDetector {
     return (this.#transports[this.#preferredIndex] as Transport).prepareSession(signal)
   }
 
-  /** Sends one request. `questionFor` builds it for the transport that is about to carry it. */
+  /** Sends one request. `buildPayload` builds it for the transport that is about to carry it. */
   async exchange(
-    questionFor: (kind: TransportKind) => string,
+    buildPayload: (kind: TransportKind) => string,
     signal: AbortSignal,
-    mayLeave = alwaysSend,
+    canSend = alwaysSend,
   ): Promise<DetectedReply | ExchangeFailure> {
-    if (!mayLeave()) return DEADLINE_PASSED
+    if (!canSend()) return DEADLINE_PASSED_FAILURE
     const failures: ExchangeFailure[] = []
-    const all = this.#transports
+    const transports = this.#transports
     let untried = [
-      ...all.slice(this.#preferredIndex, this.#preferredIndex + 1),
-      ...all.toSpliced(this.#preferredIndex, 1),
+      ...transports.slice(this.#preferredIndex, this.#preferredIndex + 1),
+      ...transports.toSpliced(this.#preferredIndex, 1),
     ]
     for (let next = untried.shift(); next !== undefined; next = untried.shift()) {
-      const result = await exchangeJson(next, questionFor(next.kind), signal, mayLeave)
+      const result = await exchangeJson(next, buildPayload(next.kind), signal, canSend)
       if (result.ok) {
-        this.#preferredIndex = all.indexOf(next)
+        this.#preferredIndex = transports.indexOf(next)
         return result
       }
       failures.push(result)
       if (!suggestsOtherTransport(next, result)) break
-      const otherPort = all.filter((other) => usesHttp(other) !== usesHttp(next))
+      const otherPortTransports = transports.filter((other) => usesHttp(other) !== usesHttp(next))
       if (result.cause === 'timeout') {
-        this.#preferredIndex = all.indexOf(otherPort[0] ?? next)
+        this.#preferredIndex = transports.indexOf(otherPortTransports[0] ?? next)
         break
       }
-      if (result.cause === 'refused') untried = untried.filter((other) => otherPort.includes(other))
+      if (result.cause === 'refused') untried = untried.filter((other) => otherPortTransports.includes(other))
       // The device supports a newer protocol, so trying AES would only expose a hash of the password.
       if (result.cause === 'mismatch') untried = untried.filter(({ kind }) => kind !== 'aes')
     }
@@ -95,10 +95,10 @@ export class TransportDetector {
   /** Combines the failures. Unsupported protocols are mentioned only if the device supports none of them. */
   #combineFailures(failures: readonly ExchangeFailure[]): ExchangeFailure {
     const others = failures.filter(({ cause }) => cause !== 'foreign')
-    const foreign = failures.length - others.length
+    const foreignCount = failures.length - others.length
     const legacyIsClosed = others.every(({ cause, sent }) => !sent && (cause === 'refused' || cause === 'timeout'))
-    const speaksNone = foreign > 0 && foreign === this.#transports.filter(usesHttp).length && legacyIsClosed
-    if (!speaksNone) return others.reduce(mergeFailures)
+    const supportsNone = foreignCount > 0 && foreignCount === this.#transports.filter(usesHttp).length && legacyIsClosed
+    if (!supportsNone) return others.reduce(mergeFailures)
     const details = failures.map(({ what }) => what).join('; ')
     return handshakeFailure(
       'unsupported',
@@ -116,11 +116,11 @@ const usesHttp = ({ kind }: Transport): boolean => kind !== 'legacy'
  */
 async function exchangeJson(
   transport: Transport,
-  question: string,
+  payload: string,
   signal: AbortSignal,
-  mayLeave: SendGuard,
+  canSend: SendGuard,
 ): Promise<DetectedReply | ExchangeFailure> {
-  const result = await transport.exchange(question, signal, mayLeave)
+  const result = await transport.exchange(payload, signal, canSend)
   if (!result.ok) return result
   const reply = parseJsonObject(result.text)
   if (reply !== undefined) return { ok: true, reply, via: result.via, kind: transport.kind }
@@ -138,10 +138,10 @@ function suggestsOtherTransport(transport: Transport, failure: ExchangeFailure):
 }
 
 /** Merges two failures and puts the more informative one first. */
-function mergeFailures(before: ExchangeFailure, now: ExchangeFailure): ExchangeFailure {
-  const nowSaysMore = CAUSES_BY_RELEVANCE.indexOf(now.cause) < CAUSES_BY_RELEVANCE.indexOf(before.cause)
-  const [first, second] = nowSaysMore ? [now, before] : [before, now]
+function mergeFailures(previous: ExchangeFailure, latest: ExchangeFailure): ExchangeFailure {
+  const isLatestMoreRelevant = CAUSES_BY_RELEVANCE.indexOf(latest.cause) < CAUSES_BY_RELEVANCE.indexOf(previous.cause)
+  const [first, second] = isLatestMoreRelevant ? [latest, previous] : [previous, latest]
   // If the device has reported the actual problem, mentioning its closed legacy port would be misleading.
   const isNoise = second.cause === 'refused' && ['mismatch', 'denied', 'unsupported'].includes(first.cause)
-  return { ...first, what: isNoise ? first.what : `${first.what}; ${second.what}`, sent: before.sent || now.sent }
+  return { ...first, what: isNoise ? first.what : `${first.what}; ${second.what}`, sent: previous.sent || latest.sent }
 }

@@ -35,7 +35,7 @@ export type SendGuard = () => boolean
 
 export const alwaysSend: SendGuard = () => true
 
-export const DEADLINE_PASSED: ExchangeFailure = {
+export const DEADLINE_PASSED_FAILURE: ExchangeFailure = {
   ok: false,
   cause: 'late',
   what: 'the command could not be sent before its deadline',
@@ -70,7 +70,7 @@ export const COMPATIBILITY_HINT = 'turn on "Third-Party Compatibility" in the Ta
 /** A protocol for sending JSON requests to a device. Its methods never throw for network errors. */
 export interface Transport {
   readonly kind: TransportKind
-  exchange(question: string, signal: AbortSignal, mayLeave?: SendGuard): Promise<ExchangeResult>
+  exchange(payload: string, signal: AbortSignal, canSend?: SendGuard): Promise<ExchangeResult>
   /** Performs the handshake in advance, so that the next request can be sent immediately. This is best effort. */
   prepareSession(signal: AbortSignal): Promise<void>
   /** Discards the session state, so that the next exchange starts afresh. */
@@ -78,7 +78,7 @@ export interface Transport {
 }
 
 /** Returns the cause and the description of a socket error. */
-export function socketFailure(error: NodeJS.ErrnoException, port: number): { cause: FailureCause; what: string } {
+export function classifySocketError(error: NodeJS.ErrnoException, port: number): { cause: FailureCause; what: string } {
   const code = error.code ?? 'unknown error'
   if (code === 'ECONNREFUSED') return { cause: 'refused', what: `port ${port} is closed (connection refused)` }
   if (code === 'ENOTFOUND' || code === 'EAI_AGAIN') {

@@ -2,7 +2,7 @@
  * The maximum number of callers that may wait for the lock, which is enough for normal use of one power strip. A longer
  * queue means that calls are piling up because the device does not respond.
  */
-const MAX_WAITING = 64
+const MAX_WAITERS = 64
 
 /** A mutex that serves callers in order of arrival. */
 export class FifoLock {
@@ -12,20 +12,20 @@ export class FifoLock {
   /** Acquires the lock and returns the function that releases it, or `aborted` or `crowded` if it was not acquired. */
   async take(signal: AbortSignal): Promise<(() => void) | 'aborted' | 'crowded'> {
     if (signal.aborted) return 'aborted'
-    if (this.#waiterCount >= MAX_WAITING) return 'crowded'
-    const mine = Promise.withResolvers<void>()
-    const before = this.#queueTail
-    this.#queueTail = mine.promise
+    if (this.#waiterCount >= MAX_WAITERS) return 'crowded'
+    const released = Promise.withResolvers<void>()
+    const previous = this.#queueTail
+    this.#queueTail = released.promise
     this.#waiterCount += 1
     const abort = Promise.withResolvers<'aborted'>()
     const onAbort = () => abort.resolve('aborted')
     signal.addEventListener('abort', onAbort, { once: true })
-    const outcome = await Promise.race([before, abort.promise])
+    const outcome = await Promise.race([previous, abort.promise])
     signal.removeEventListener('abort', onAbort)
     this.#waiterCount -= 1
-    if (outcome !== 'aborted') return mine.resolve
+    if (outcome !== 'aborted') return released.resolve
     // A cancelled waiter must still pass the lock on when its turn comes.
-    void before.then(mine.resolve)
+    void previous.then(released.resolve)
     return 'aborted'
   }
 }

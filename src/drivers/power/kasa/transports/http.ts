@@ -1,13 +1,13 @@
 import { type ClientRequest, type IncomingMessage, request } from 'node:http'
 import { isIPv6 } from 'node:net'
-import { durationText } from '../../../../core/phrase.ts'
+import { formatDurationText } from '../../../../core/format.ts'
 import {
   alwaysSend,
-  DEADLINE_PASSED,
+  classifySocketError,
+  DEADLINE_PASSED_FAILURE,
   type FailureCause,
   resetConnection,
   type SendGuard,
-  socketFailure,
 } from './exchange.ts'
 
 /**
@@ -31,12 +31,12 @@ type Failure = Omit<Extract<HttpReply, { ok: false }>, 'ok' | 'connected'>
  * Returns a minimal set of headers, because some firmware responds to others with 400. Connections are not reused,
  * because some firmware closes them anyway.
  */
-function headersFor({ address, port }: Endpoint, body: Buffer, more: Headers): Headers {
+function buildHeaders({ address, port }: Endpoint, body: Buffer, extraHeaders: Headers): Headers {
   const host = isIPv6(address) ? `[${address}]` : address
   return {
     Host: port === 80 ? host : `${host}:${port}`,
     'Content-Length': String(body.length),
-    ...more,
+    ...extraHeaders,
   }
 }
 
@@ -50,7 +50,7 @@ export function post(
   body: Buffer,
   headers: Headers,
   signal: AbortSignal,
-  mayLeave: SendGuard = alwaysSend,
+  canSend: SendGuard = alwaysSend,
 ): Promise<HttpReply> {
   const { promise, resolve } = Promise.withResolvers<HttpReply>()
   if (signal.aborted)
@@ -63,7 +63,7 @@ export function post(
     path,
     agent: false,
     setDefaultHeaders: false,
-    headers: headersFor(endpoint, body, headers),
+    headers: buildHeaders(endpoint, body, headers),
   })
   const settle = (reply: HttpReply) => {
     clearTimeout(timer)
@@ -80,7 +80,7 @@ export function post(
   // The body is written only after connecting, because earlier writes would be queued and could be sent too late.
   outgoing.on('socket', (socket) =>
     socket.once('connect', () => {
-      if (!mayLeave()) return fail(DEADLINE_PASSED)
+      if (!canSend()) return fail(DEADLINE_PASSED_FAILURE)
       connected = true
       outgoing.end(body)
     }),
@@ -89,10 +89,10 @@ export function post(
 }
 
 function timeoutFailure(endpoint: Endpoint, path: string, connected: boolean): Failure {
-  const limit = durationText(endpoint.timeoutMs)
+  const limit = formatDurationText(endpoint.timeoutMs)
   // The path is shown without the session token, which is secret.
-  const what = connected ? `no complete response to ${path.replace(/\?.*|\/stok=[^/]*/, '')}` : 'no connection'
-  return { cause: 'timeout', what: `${what} on port ${endpoint.port} within ${limit}` }
+  const summary = connected ? `no complete response to ${path.replace(/\?.*|\/stok=[^/]*/, '')}` : 'no connection'
+  return { cause: 'timeout', what: `${summary} on port ${endpoint.port} within ${limit}` }
 }
 
 function readResponse(
@@ -125,7 +125,7 @@ function readResponse(
   })
   // An error caused by extra bytes after a complete response, such as a duplicate, does not invalidate the response.
   outgoing.on('error', (error) => {
-    if (incoming?.complete !== true) fail(socketFailure(error, port))
+    if (incoming?.complete !== true) fail(classifySocketError(error, port))
   })
   outgoing.on('close', () => {
     if (incoming?.complete !== true) fail(closedEarly)

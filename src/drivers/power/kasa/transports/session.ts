@@ -29,7 +29,7 @@ export type StepResult<T> = { readonly ok: true; readonly value: T } | ExchangeF
 export type Session = {
   /** The lifetime of the session on the device. */
   readonly timeoutSeconds: number
-  request(question: string, signal: AbortSignal, mayLeave: SendGuard): Promise<ExchangeResult>
+  request(payload: string, signal: AbortSignal, canSend: SendGuard): Promise<ExchangeResult>
 }
 
 /** Logs in with one protocol and returns the session. */
@@ -102,36 +102,36 @@ export class SessionTransport implements Transport {
 
   /** Opens a session for the next request if needed, because a slow device takes seconds to complete a handshake. */
   async prepareSession(signal: AbortSignal): Promise<void> {
-    const standing = this.#validSession()
-    if (standing === undefined || (standing.used && this.#consecutiveDrops >= SINGLE_USE_SESSION_DROPS))
+    const current = this.#getValidSession()
+    if (current === undefined || (current.used && this.#consecutiveDrops >= SINGLE_USE_SESSION_DROPS))
       await this.#open(signal)
   }
 
-  async exchange(question: string, signal: AbortSignal, mayLeave = alwaysSend): Promise<ExchangeResult> {
-    const standing = this.#validSession()
-    const opened = standing === undefined ? await this.#open(signal) : { ok: true as const, value: standing }
+  async exchange(payload: string, signal: AbortSignal, canSend = alwaysSend): Promise<ExchangeResult> {
+    const current = this.#getValidSession()
+    const opened = current === undefined ? await this.#open(signal) : { ok: true as const, value: current }
     if (!opened.ok) return opened
     const wasUsed = opened.value.used
     opened.value.used = true
-    const answer = await opened.value.session.request(question, signal, mayLeave)
-    if (wasUsed && answer.ok) this.#consecutiveDrops = 0
-    else if (wasUsed && !answer.ok && SESSION_DROP_CAUSES.includes(answer.cause)) this.#consecutiveDrops += 1
-    if (answer.ok) return answer
+    const result = await opened.value.session.request(payload, signal, canSend)
+    if (wasUsed && result.ok) this.#consecutiveDrops = 0
+    else if (wasUsed && !result.ok && SESSION_DROP_CAUSES.includes(result.cause)) this.#consecutiveDrops += 1
+    if (result.ok) return result
     this.forget()
-    return { ...answer, reusedSession: standing !== undefined }
+    return { ...result, reusedSession: current !== undefined }
   }
 
-  #validSession(): CachedSession | undefined {
-    const kept = this.#cachedSession
-    return kept !== undefined && this.#runtime.monoMs() < kept.expiresAtMonoMs ? kept : undefined
+  #getValidSession(): CachedSession | undefined {
+    const cached = this.#cachedSession
+    return cached !== undefined && this.#runtime.monoMs() < cached.expiresAtMonoMs ? cached : undefined
   }
 
   async #open(signal: AbortSignal): Promise<StepResult<CachedSession>> {
     this.forget()
-    const beganMonoMs = this.#runtime.monoMs()
+    const startMonoMs = this.#runtime.monoMs()
     const opened = await this.#handshake(signal)
     if (!opened.ok) return opened
-    const expiresAtMonoMs = beganMonoMs + (opened.value.timeoutSeconds - EXPIRY_MARGIN_SECONDS) * 1000
+    const expiresAtMonoMs = startMonoMs + (opened.value.timeoutSeconds - EXPIRY_MARGIN_SECONDS) * 1000
     this.#cachedSession = { session: opened.value, expiresAtMonoMs, used: false }
     return { ok: true, value: this.#cachedSession }
   }

@@ -12,7 +12,7 @@ export type RecordedHeartbeat = {
 export class FakeSender implements HeartbeatSender {
   readonly name: string
   readonly type = 'fake'
-  readonly said: RecordedHeartbeat[] = []
+  readonly messages: RecordedHeartbeat[] = []
   readonly #clock: ManualClock
   callsInFlight = 0
   max = 0
@@ -37,7 +37,7 @@ export class FakeSender implements HeartbeatSender {
     signal: AbortSignal,
   ): Promise<HeartbeatOutcome> {
     const { well, reasons } = report
-    this.said.push({ kind, well, reasons, atMs: this.#clock.now().monoMs })
+    this.messages.push({ kind, well, reasons, atMs: this.#clock.now().monoMs })
     this.callsInFlight += 1
     this.max = Math.max(this.max, this.callsInFlight)
     try {

@@ -5,11 +5,14 @@ import { type AddressedOutlet, isObject, type RequestContext } from '../reply.ts
  * Returns the outlet that a request addresses. Like an HS300 with hardware 2.0, it uses only the first child ID and
  * silently ignores the rest.
  */
-export function addressedOutlet(bench: Pick<RequestContext, 'strip' | 'violate'>, context: unknown): AddressedOutlet {
+export function findAddressedOutlet(
+  requestContext: Pick<RequestContext, 'strip' | 'reportViolation'>,
+  context: unknown,
+): AddressedOutlet {
   const ids = isObject(context) ? context.child_ids : undefined
   if (!Array.isArray(ids) || ids.length === 0) return 'none'
-  if (ids.length > 1) bench.violate('several-children', `${ids.length} child_ids in one request`)
-  return findOutletByChildId(bench, String(ids[0]))
+  if (ids.length > 1) requestContext.reportViolation('several-children', `${ids.length} child_ids in one request`)
+  return findOutletByChildId(requestContext, String(ids[0]))
 }
 
 export function childId(strip: Strip, index: number): string {
@@ -21,12 +24,12 @@ export function shortChildId(index: number): string {
 }
 
 function findOutletByChildId(
-  { strip, violate }: Pick<RequestContext, 'strip' | 'violate'>,
+  { strip, reportViolation }: Pick<RequestContext, 'strip' | 'reportViolation'>,
   id: string,
 ): AddressedOutlet {
   const outlet = strip.outlets.find((candidate) => childId(strip, candidate.index) === id)
   if (outlet !== undefined) return outlet
-  if (id.length <= 2) violate('short-child-id', `child id ${id}`)
-  if (id.startsWith(strip.deviceId + strip.deviceId)) violate('child-id-prefixed-twice', `child id ${id}`)
+  if (id.length <= 2) reportViolation('short-child-id', `child id ${id}`)
+  if (id.startsWith(strip.deviceId + strip.deviceId)) reportViolation('child-id-prefixed-twice', `child id ${id}`)
   return 'unknown'
 }

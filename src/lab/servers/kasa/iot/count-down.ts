@@ -14,21 +14,21 @@ import {
  * has fired remains until it is deleted.
  */
 export function handleCountdownRequest(
-  bench: RequestContext,
+  context: RequestContext,
   method: string,
-  given: Record<string, unknown>,
+  params: Record<string, unknown>,
   child: AddressedOutlet,
 ): Reply {
   if (child === 'none') return BAD_ARGUMENT
   if (child === 'unknown') return ENTRY_NOT_FOUND
   switch (method) {
     case 'get_rules':
-      return { rule_list: countdownRules(bench, child), err_code: 0 }
+      return { rule_list: countdownRules(context, child), err_code: 0 }
     case 'delete_all_rules':
       clearTimers(child)
       return { err_code: 0 }
     case 'add_rule':
-      return addCountdownRule(bench, given, child)
+      return addCountdownRule(context, params, child)
     default:
       return METHOD_NOT_SUPPORTED
   }
@@ -37,14 +37,14 @@ export function handleCountdownRequest(
 function countdownRules({ world }: RequestContext, outlet: Outlet): Reply[] {
   const { timer } = readOutlet(world, outlet)
   if (timer === undefined) return []
-  const remain = timer.fired ? 0 : Math.ceil(timer.remainMs / 1000)
+  const remain = timer.fired ? 0 : Math.ceil(timer.remainingMs / 1000)
   const enable = timer.fired ? 0 : 1
   return [{ id: timer.id, name: timer.name, enable, delay: timer.delaySeconds, act: timer.on ? 1 : 0, remain }]
 }
 
-function addCountdownRule({ world }: RequestContext, given: Record<string, unknown>, outlet: Outlet): Reply {
-  const { enable, delay, act, name } = given
-  const sound =
+function addCountdownRule({ world }: RequestContext, params: Record<string, unknown>, outlet: Outlet): Reply {
+  const { enable, delay, act, name } = params
+  const isValid =
     enable === 1 &&
     (act === 0 || act === 1) &&
     typeof name === 'string' &&
@@ -52,7 +52,7 @@ function addCountdownRule({ world }: RequestContext, given: Record<string, unkno
     Number.isInteger(delay) &&
     delay > 0 &&
     delay < 86_400
-  if (!sound) return BAD_ARGUMENT
+  if (!isValid) return BAD_ARGUMENT
   const armed = armTimer(world, outlet, delay * 1000, act === 1, name)
   if (armed.ok) return { id: armed.id, err_code: 0 }
   return errorReply(-10, 'table is full')

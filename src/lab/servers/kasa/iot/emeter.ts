@@ -14,17 +14,17 @@ const MAINS_VOLTS = 120
  * floats without units.
  */
 export function handleMeterRequest(
-  bench: RequestContext,
+  context: RequestContext,
   method: string,
-  _given: Record<string, unknown>,
-  named: AddressedOutlet,
+  _params: Record<string, unknown>,
+  requestedOutlet: AddressedOutlet,
 ): Reply {
   if (method !== 'get_realtime') return METHOD_NOT_SUPPORTED
   // A real HS300 reports its first outlet if the request does not specify one, as a recorded response shows.
-  const child = named === 'none' ? (bench.strip.outlets[0] ?? 'unknown') : named
+  const child = requestedOutlet === 'none' ? (context.strip.outlets[0] ?? 'unknown') : requestedOutlet
   if (child === 'unknown') return ENTRY_NOT_FOUND
-  const { watts, totalWattHours } = readOutlet(bench.world, child)
-  if (bench.faults.meter === 'floats') {
+  const { watts, totalWattHours } = readOutlet(context.world, child)
+  if (context.faults.meter === 'floats') {
     const power = Math.round(watts * 1e6) / 1e6
     return { voltage: MAINS_VOLTS, current: power / MAINS_VOLTS, power, total: totalWattHours / 1000, err_code: 0 }
   }

@@ -11,17 +11,17 @@ import {
 import { shortChildId } from './child.ts'
 
 export function handleSystemRequest(
-  bench: RequestContext,
+  context: RequestContext,
   method: string,
-  given: Record<string, unknown>,
+  params: Record<string, unknown>,
   child: AddressedOutlet,
 ): Reply {
-  if (method === 'get_sysinfo') return sysinfo(bench)
-  if (method === 'set_relay_state') return setRelayState(bench, given.state, child)
+  if (method === 'get_sysinfo') return buildSysinfo(context)
+  if (method === 'set_relay_state') return setRelayState(context, params.state, child)
   return METHOD_NOT_SUPPORTED
 }
 
-function sysinfo({ world, strip, faults }: Pick<RequestContext, 'world' | 'strip' | 'faults'>): Reply {
+function buildSysinfo({ world, strip, faults }: Pick<RequestContext, 'world' | 'strip' | 'faults'>): Reply {
   const children = readOutlets(world, strip).map((view) => describeChild(view, faults.twoDigitChildIds, strip.deviceId))
   return {
     sw_ver: '1.1.2 Build 241220 Rel.171333',
@@ -58,12 +58,13 @@ function describeChild(view: OutletView, twoDigits: boolean, deviceId: string): 
   }
 }
 
-function setRelayState(bench: RequestContext, state: unknown, child: AddressedOutlet): Reply {
-  const { strip, violate } = bench
+function setRelayState(context: RequestContext, state: unknown, child: AddressedOutlet): Reply {
+  const { strip, reportViolation } = context
   if (state !== 0 && state !== 1) return BAD_ARGUMENT
   if (child === 'unknown') return ENTRY_NOT_FOUND
-  if (child === 'none') violate('relay-without-context', `every outlet was switched ${state === 1 ? 'on' : 'off'}`)
+  if (child === 'none')
+    reportViolation('relay-without-context', `every outlet was switched ${state === 1 ? 'on' : 'off'}`)
   const outlets = child === 'none' ? strip.outlets : [child]
-  for (const outlet of outlets) switchOutlet(bench, outlet, state === 1)
+  for (const outlet of outlets) switchOutlet(context, outlet, state === 1)
   return { err_code: 0 }
 }

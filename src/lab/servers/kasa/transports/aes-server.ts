@@ -38,15 +38,19 @@ export class AesServer {
       this.#device.recordViolation('bad-signature', 'a request that cannot be decrypted')
       return jsonResponse({ error_code: -1005 })
     }
-    const inner = parseObject(text)
-    if (inner?.method === 'login_device') {
+    const innerRequest = parseObject(text)
+    if (innerRequest?.method === 'login_device') {
       return {
         status: 200,
-        body: encryptResponse(session, JSON.stringify(this.#logIn(session, inner.params, credentials))),
+        body: encryptResponse(session, JSON.stringify(this.#logIn(session, innerRequest.params, credentials))),
       }
     }
     if (url.searchParams.get('token') !== session.token) return jsonResponse({ error_code: SESSION_EXPIRED_CODE })
-    return { text, seal: (answer) => encryptResponse(session, answer), endSession: () => this.clearSession() }
+    return {
+      text,
+      encryptResponse: (plaintext) => encryptResponse(session, plaintext),
+      endSession: () => this.clearSession(),
+    }
   }
 
   #handshake(pem: string): TransportResult {
@@ -63,12 +67,12 @@ export class AesServer {
   }
 
   #logIn(session: Session, params: unknown, { username, password }: Credentials): Reply {
-    const given = (name: string) => Buffer.from(String(isObject(params) && params[name]), 'base64').toString()
-    const knowsPassword =
+    const decodeParam = (name: string) => Buffer.from(String(isObject(params) && params[name]), 'base64').toString()
+    const isPasswordValid =
       this.#device.faults.aesLoginVersion === 1
-        ? given('password') === password
-        : given('password2') === hash('sha1', password)
-    if (!knowsPassword || given('username') !== hash('sha1', username)) {
+        ? decodeParam('password') === password
+        : decodeParam('password2') === hash('sha1', password)
+    if (!isPasswordValid || decodeParam('username') !== hash('sha1', username)) {
       this.clearSession()
       return { error_code: -1501 }
     }

@@ -2,11 +2,11 @@ import { expect, test } from 'vitest'
 import {
   authHash,
   clientProof,
+  deriveKlapSessionKeys,
   deviceProof,
   encryptAndSign,
   type KlapVersion,
   nextSequence,
-  sessionKeys,
   verifyAndDecrypt,
 } from './klap-cipher.ts'
 
@@ -25,7 +25,7 @@ const KNOWN: [KlapVersion, Record<string, string | number>][] = [
       key: 'c5d896030359050e711d402b829b53cd',
       iv: '3dcdd2bc7801fec3a7a7eb96',
       sequence: -59551828,
-      signing: '4617dcf442a7c0101e3e8bdcfee6978938be30821c84b70c71571fab',
+      signingKey: '4617dcf442a7c0101e3e8bdcfee6978938be30821c84b70c71571fab',
       body: 'c96f0b774642c44a6c9b1ddc66d940fd1ef589b5839f50918b910bc99cce62a9d938d48d944c90ce1725e9a8ea0af3a37e8b6039e6189a3a497bf0b9b03700d8',
     },
   ],
@@ -38,7 +38,7 @@ const KNOWN: [KlapVersion, Record<string, string | number>][] = [
       key: '35dcf29cd535ce140a239c67f641d395',
       iv: '863e09a70667472d3fa152a4',
       sequence: -903964344,
-      signing: '777443e2fdd5cb21052633a60e830f44c8654b3a701f449231ed11fa',
+      signingKey: '777443e2fdd5cb21052633a60e830f44c8654b3a701f449231ed11fa',
       body: 'ee33583262ebfd6b6977db181b8ba22a26f04b66d42c628224c0a40961942c64b2ea7862e52efd2186b9d6c73afb86a8b9821180993deb7e55bf8d03b44290d9',
     },
   ],
@@ -46,7 +46,7 @@ const KNOWN: [KlapVersion, Record<string, string | number>][] = [
 
 test.each(KNOWN)('%s matches the known test vectors', (version, known) => {
   const auth = authHash(version, login)
-  const keys = sessionKeys(local, remote, auth)
+  const keys = deriveKlapSessionKeys(local, remote, auth)
   const sequence = nextSequence(keys.firstSequence)
   expect({
     auth: auth.toString('hex'),
@@ -55,7 +55,7 @@ test.each(KNOWN)('%s matches the known test vectors', (version, known) => {
     key: keys.key.toString('hex'),
     iv: keys.iv.toString('hex'),
     sequence: keys.firstSequence,
-    signing: keys.signing.toString('hex'),
+    signingKey: keys.signingKey.toString('hex'),
     body: encryptAndSign(keys, sequence, message).toString('hex'),
   }).toEqual(known)
   const body = Buffer.from(String(known.body), 'hex')

@@ -18,29 +18,29 @@ export function authHash(version: KlapVersion, { username, password }: Credentia
 }
 
 /** Returns the hash that the device sends after its own seed in the first handshake. */
-export function deviceProof(version: KlapVersion, local: Buffer, remote: Buffer, auth: Buffer): Buffer {
-  return version === 'klap-v1' ? hash('sha256', local, auth) : hash('sha256', local, remote, auth)
+export function deviceProof(version: KlapVersion, localSeed: Buffer, remoteSeed: Buffer, auth: Buffer): Buffer {
+  return version === 'klap-v1' ? hash('sha256', localSeed, auth) : hash('sha256', localSeed, remoteSeed, auth)
 }
 
 /** Returns the hash that the client must send in the second handshake. */
-export function clientProof(version: KlapVersion, local: Buffer, remote: Buffer, auth: Buffer): Buffer {
-  return version === 'klap-v1' ? hash('sha256', remote, auth) : hash('sha256', remote, local, auth)
+export function clientProof(version: KlapVersion, localSeed: Buffer, remoteSeed: Buffer, auth: Buffer): Buffer {
+  return version === 'klap-v1' ? hash('sha256', remoteSeed, auth) : hash('sha256', remoteSeed, localSeed, auth)
 }
 
 export type SessionKeys = {
   readonly key: Buffer
   readonly iv: Buffer
-  readonly signing: Buffer
+  readonly signingKey: Buffer
   readonly firstSequence: number
 }
 
-export function sessionKeys(local: Buffer, remote: Buffer, auth: Buffer): SessionKeys {
-  const full = hash('sha256', 'iv', local, remote, auth)
+export function deriveKlapSessionKeys(localSeed: Buffer, remoteSeed: Buffer, auth: Buffer): SessionKeys {
+  const ivDigest = hash('sha256', 'iv', localSeed, remoteSeed, auth)
   return {
-    key: hash('sha256', 'lsk', local, remote, auth).subarray(0, 16),
-    iv: full.subarray(0, 12),
-    signing: hash('sha256', 'ldk', local, remote, auth).subarray(0, 28),
-    firstSequence: full.readInt32BE(28),
+    key: hash('sha256', 'lsk', localSeed, remoteSeed, auth).subarray(0, 16),
+    iv: ivDigest.subarray(0, 12),
+    signingKey: hash('sha256', 'ldk', localSeed, remoteSeed, auth).subarray(0, 28),
+    firstSequence: ivDigest.readInt32BE(28),
   }
 }
 
@@ -53,14 +53,14 @@ export function nextSequence(sequence: number): number {
 export function encryptAndSign(keys: SessionKeys, sequence: number, plaintext: string): Buffer {
   const cipher = createCipheriv('aes-128-cbc', keys.key, ivForSequence(keys, sequence))
   const ciphertext = Buffer.concat([cipher.update(plaintext, 'utf8'), cipher.final()])
-  return Buffer.concat([signature(keys, sequence, ciphertext), ciphertext])
+  return Buffer.concat([computeSignature(keys, sequence, ciphertext), ciphertext])
 }
 
 /** Returns the plaintext, or undefined if the signature or the padding is invalid. */
 export function verifyAndDecrypt(keys: SessionKeys, sequence: number, body: Buffer): string | undefined {
   const ciphertext = body.subarray(SIGNATURE_BYTES)
   if (ciphertext.length === 0 || ciphertext.length % 16 !== 0) return undefined
-  if (!signature(keys, sequence, ciphertext).equals(body.subarray(0, SIGNATURE_BYTES))) return undefined
+  if (!computeSignature(keys, sequence, ciphertext).equals(body.subarray(0, SIGNATURE_BYTES))) return undefined
   try {
     const decipher = createDecipheriv('aes-128-cbc', keys.key, ivForSequence(keys, sequence))
     return Buffer.concat([decipher.update(ciphertext), decipher.final()]).toString('utf8')
@@ -69,8 +69,8 @@ export function verifyAndDecrypt(keys: SessionKeys, sequence: number, body: Buff
   }
 }
 
-function signature(keys: SessionKeys, sequence: number, ciphertext: Buffer): Buffer {
-  return hash('sha256', keys.signing, encodeInt32(sequence), ciphertext)
+function computeSignature(keys: SessionKeys, sequence: number, ciphertext: Buffer): Buffer {
+  return hash('sha256', keys.signingKey, encodeInt32(sequence), ciphertext)
 }
 
 function ivForSequence(keys: SessionKeys, sequence: number): Buffer {

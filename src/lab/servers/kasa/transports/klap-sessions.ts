@@ -3,12 +3,12 @@ import {
   authHash,
   type Credentials,
   clientProof,
+  deriveKlapSessionKeys,
   deviceProof,
   encryptAndSign,
   type KlapVersion,
   nextSequence,
   type SessionKeys,
-  sessionKeys,
   verifyAndDecrypt,
 } from './klap-cipher.ts'
 
@@ -17,7 +17,7 @@ const MAX_SESSIONS = 4
 
 type Session = {
   readonly id: string
-  readonly bornMs: number
+  readonly createdAtMs: number
   readonly proof: Buffer
   readonly keys: SessionKeys
   sequence: number
@@ -25,7 +25,7 @@ type Session = {
 }
 
 export type DecryptResult =
-  | { readonly ok: true; readonly text: string; seal(text: string): Buffer }
+  | { readonly ok: true; readonly text: string; encryptResponse(text: string): Buffer }
   | { readonly ok: false; readonly violation?: ViolationCode; readonly detail: string }
 
 export type SessionSettings = {
@@ -59,19 +59,19 @@ export class KlapSessions {
    * Handles the first handshake. Returns a session ID and the device's seed and proof, or undefined if the client's
    * seed has the wrong length.
    */
-  begin(local: Buffer, rules: SessionSettings): { readonly id: string; readonly body: Buffer } | undefined {
-    if (local.length !== SEED_BYTES) return undefined
+  begin(localSeed: Buffer, settings: SessionSettings): { readonly id: string; readonly body: Buffer } | undefined {
+    if (localSeed.length !== SEED_BYTES) return undefined
     const now = this.#realMs()
-    const throttled = now - this.#lastHandshakeMs < rules.throttleMs
+    const throttled = now - this.#lastHandshakeMs < settings.throttleMs
     this.#lastHandshakeMs = now
-    const remote = this.#randomBytes(SEED_BYTES)
-    const auth = throttled ? this.#randomBytes(32) : authHash(rules.version, rules.credentials)
-    const keys = sessionKeys(local, remote, auth)
+    const remoteSeed = this.#randomBytes(SEED_BYTES)
+    const auth = throttled ? this.#randomBytes(32) : authHash(settings.version, settings.credentials)
+    const keys = deriveKlapSessionKeys(localSeed, remoteSeed, auth)
     const id = this.#randomBytes(16).toString('hex').toUpperCase()
     if (this.#sessions.length >= MAX_SESSIONS) this.#sessions.shift()
-    const proof = clientProof(rules.version, local, remote, auth)
-    this.#sessions.push({ id, bornMs: now, proof, keys, sequence: keys.firstSequence, open: false })
-    return { id, body: Buffer.concat([remote, deviceProof(rules.version, local, remote, auth)]) }
+    const proof = clientProof(settings.version, localSeed, remoteSeed, auth)
+    this.#sessions.push({ id, createdAtMs: now, proof, keys, sequence: keys.firstSequence, open: false })
+    return { id, body: Buffer.concat([remoteSeed, deviceProof(settings.version, localSeed, remoteSeed, auth)]) }
   }
 
   /** Handles the second handshake. A wrong proof drops the session. */
@@ -101,7 +101,7 @@ export class KlapSessions {
     const text = verifyAndDecrypt(session.keys, sequence, body)
     if (text === undefined) return this.#rejectAndDropSession(id, 'bad-signature', 'a body with an invalid signature')
     session.sequence = sequence
-    return { ok: true, text, seal: (answer) => encryptAndSign(session.keys, sequence, answer) }
+    return { ok: true, text, encryptResponse: (plaintext) => encryptAndSign(session.keys, sequence, plaintext) }
   }
 
   #rejectAndDropSession(id: string, violation: ViolationCode, detail: string): DecryptResult {
@@ -111,7 +111,7 @@ export class KlapSessions {
 
   #findSession(id: string, timeoutMs: number): Session | undefined {
     const session = this.#sessions.find((candidate) => candidate.id === id)
-    if (session === undefined || this.#realMs() - session.bornMs < timeoutMs) return session
+    if (session === undefined || this.#realMs() - session.createdAtMs < timeoutMs) return session
     this.drop(id)
     return undefined
   }

@@ -7,7 +7,7 @@ import { emptyResponse, jsonResponse, type TransportResult, type WebRequest } fr
 
 const PBKDF2_ITERATIONS = 3000
 const MAX_FAILED_LOGINS = 15
-const BAD_PARAMETERS = { error_code: -1008 }
+const BAD_PARAMETERS_REPLY = { error_code: -1008 }
 
 type Session = { readonly stok: string; readonly key: Buffer; readonly nonce: Buffer; sequence: number }
 
@@ -38,15 +38,15 @@ export class TpapServer {
     const { method, params } = parseObject(body.toString()) ?? {}
     if (method !== 'login' || !isObject(params)) return jsonResponse({ error_code: -1003 })
     const reply = this.#login(params, credentials, port)
-    const changes = this.#device.faults.tpapAnswers
-    return jsonResponse(isObject(reply.result) ? { ...reply, result: { ...reply.result, ...changes } } : reply)
+    const overrides = this.#device.faults.tpapResponseOverrides
+    return jsonResponse(isObject(reply.result) ? { ...reply, result: { ...reply.result, ...overrides } } : reply)
   }
 
   #login(params: Reply, credentials: Credentials, port: number): Reply {
     if (this.failedLogins >= MAX_FAILED_LOGINS) return this.#loginErrorReply(-2101, 5)
     if (params.sub_method === 'pake_register') return this.#handlePakeRegister(params, credentials)
     if (params.sub_method === 'pake_share') return this.#handlePakeShare(params)
-    if (params.sub_method !== 'discover') return BAD_PARAMETERS
+    if (params.sub_method !== 'discover') return BAD_PARAMETERS_REPLY
     return {
       error_code: 0,
       result: { mac: DEVICE_MAC_ADDRESS, tpap_preferred: true, tpap: { tls: 0, dac: 0, noc: 0, pake: [2], port } },
@@ -62,52 +62,54 @@ export class TpapServer {
   }
 
   #handlePakeRegister(params: Reply, { username, password }: Credentials): Reply {
-    const offers = (list: unknown, wanted: unknown) => Array.isArray(list) && list.includes(wanted)
-    const theirs = decodeBase64(params.user_random)
-    const isSound =
+    const listIncludes = (list: unknown, item: unknown) => Array.isArray(list) && list.includes(item)
+    const clientRandom = decodeBase64(params.user_random)
+    const isValid =
       params.username === hash('md5', 'admin') &&
       params.passcode_type === 'userpw' &&
-      theirs.length === 32 &&
-      offers(params.cipher_suites, 1) &&
-      offers(params.encryption, 'aes_128_ccm')
-    if (!isSound) return BAD_PARAMETERS
+      clientRandom.length === 32 &&
+      listIncludes(params.cipher_suites, 1) &&
+      listIncludes(params.encryption, 'aes_128_ccm')
+    if (!isValid) return BAD_PARAMETERS_REPLY
     const { site, faults } = this.#device
-    const [ours, salt] = [site.randomBytes(32), site.randomBytes(16)]
-    const passcode = faults.tpapUsesName ? `${username}/${password}` : hash('sha1', password)
-    const context = createHash('sha256').update('PAKE V1').update(theirs).update(ours).digest()
+    const [deviceRandom, salt] = [site.randomBytes(32), site.randomBytes(16)]
+    const passcode = faults.tpapPasscodeIncludesUsername ? `${username}/${password}` : hash('sha1', password)
+    const context = createHash('sha256').update('PAKE V1').update(clientRandom).update(deviceRandom).digest()
     this.#verifier = startVerifier(
       context,
       pbkdf2Sync(passcode, salt, PBKDF2_ITERATIONS, 80, 'sha256'),
       site.randomBytes(40),
     )
     const result = {
-      dev_random: ours.toString('base64'),
+      dev_random: deviceRandom.toString('base64'),
       dev_salt: salt.toString('base64'),
       dev_share: this.#verifier.share.toString('base64'),
       cipher_suites: 1,
       iterations: PBKDF2_ITERATIONS,
       encryption: 'aes_128_ccm',
-      extra_crypt: faults.tpapUsesName ? undefined : { type: 'password_shadow', params: { passwd_id: 2 } },
+      extra_crypt: faults.tpapPasscodeIncludesUsername
+        ? undefined
+        : { type: 'password_shadow', params: { passwd_id: 2 } },
     }
     return { error_code: 0, result }
   }
 
   #handlePakeShare(params: Reply): Reply {
-    const agreed = this.#verifier?.finish(decodeBase64(params.user_share), decodeBase64(params.user_confirm))
+    const keyExchange = this.#verifier?.finish(decodeBase64(params.user_share), decodeBase64(params.user_confirm))
     this.#verifier = undefined
-    this.failedLogins = agreed === undefined ? this.failedLogins + 1 : 0
-    if (agreed === undefined) return this.#loginErrorReply(-2203, 0)
+    this.failedLogins = keyExchange === undefined ? this.failedLogins + 1 : 0
+    if (keyExchange === undefined) return this.#loginErrorReply(-2203, 0)
     const { randomBytes } = this.#device.site
     const stok = randomBytes(16).toString('hex')
     const sequence = randomBytes(3).readUIntBE(0, 3)
     const key = Buffer.from(
-      hkdfSync('sha256', agreed.sharedKey, 'tp-kdf-salt-aes128-key', 'tp-kdf-info-aes128-key', 16),
+      hkdfSync('sha256', keyExchange.sharedKey, 'tp-kdf-salt-aes128-key', 'tp-kdf-info-aes128-key', 16),
     )
     const nonce = Buffer.from(
-      hkdfSync('sha256', agreed.sharedKey, 'tp-kdf-salt-aes128-iv', 'tp-kdf-info-aes128-iv', 12),
+      hkdfSync('sha256', keyExchange.sharedKey, 'tp-kdf-salt-aes128-iv', 'tp-kdf-info-aes128-iv', 12),
     )
     this.#session = { stok, sequence, key, nonce }
-    return { error_code: 0, result: { dev_confirm: agreed.confirm.toString('base64'), stok, start_seq: sequence } }
+    return { error_code: 0, result: { dev_confirm: keyExchange.confirm.toString('base64'), stok, start_seq: sequence } }
   }
 
   #decryptRequest(path: string, body: Buffer): TransportResult {
@@ -116,16 +118,16 @@ export class TpapServer {
     const nonce = Buffer.from(session.nonce)
     nonce.writeUInt32BE(session.sequence, 8)
     session.sequence += 1
-    const isNext = body.subarray(0, 4).equals(nonce.subarray(8))
-    const text = isNext ? decryptMessage(session.key, nonce, body) : undefined
+    const isExpectedSequence = body.subarray(0, 4).equals(nonce.subarray(8))
+    const text = isExpectedSequence ? decryptMessage(session.key, nonce, body) : undefined
     if (text !== undefined)
       return {
         text,
-        seal: (answer) => encryptMessage(session.key, nonce, answer),
+        encryptResponse: (plaintext) => encryptMessage(session.key, nonce, plaintext),
         endSession: () => this.clearSession(),
       }
     this.#device.recordViolation(
-      isNext ? 'bad-signature' : 'bad-sequence',
+      isExpectedSequence ? 'bad-signature' : 'bad-sequence',
       'a request that does not fit its TPAP session',
     )
     this.clearSession()

@@ -22,12 +22,12 @@ export type Verifier = {
   ): { readonly confirm: Buffer; readonly sharedKey: Buffer } | undefined
 }
 
-/** Starts an exchange. `stretched` holds the 80 bytes that PBKDF2 derived from the passcode. */
-export function startVerifier(context: Buffer, stretched: Buffer, random: Buffer): Verifier {
-  const reduce = (bytes: Buffer) => BigInt(`0x${bytes.toString('hex')}`) % CURVE_ORDER
-  const w0 = reduce(stretched.subarray(0, 40))
-  const w1 = reduce(stretched.subarray(40))
-  const y = reduce(random)
+/** Starts an exchange. `derivedKey` holds the 80 bytes that PBKDF2 derived from the passcode. */
+export function startVerifier(context: Buffer, derivedKey: Buffer, random: Buffer): Verifier {
+  const toScalar = (bytes: Buffer) => BigInt(`0x${bytes.toString('hex')}`) % CURVE_ORDER
+  const w0 = toScalar(derivedKey.subarray(0, 40))
+  const w1 = toScalar(derivedKey.subarray(40))
+  const y = toScalar(random)
   const share = encodePoint(addPoints(multiplyPoint(GENERATOR, y), multiplyPoint(SPAKE2_POINT_N, w0)))
   return {
     share,
@@ -40,12 +40,12 @@ export function startVerifier(context: Buffer, stretched: Buffer, random: Buffer
       }
       const z = encodePoint(multiplyPoint(addPoints(client, multiplyPoint(SPAKE2_POINT_M, CURVE_ORDER - w0)), y))
       const v = encodePoint(multiplyPoint(GENERATOR, (w1 * y) % CURVE_ORDER))
-      const nobody = Buffer.alloc(0)
+      const emptyIdentity = Buffer.alloc(0)
       const transcript = createHash('sha256')
       for (const part of [
         context,
-        nobody,
-        nobody,
+        emptyIdentity,
+        emptyIdentity,
         encodePoint(SPAKE2_POINT_M),
         encodePoint(SPAKE2_POINT_N),
         clientShare,
@@ -56,11 +56,11 @@ export function startVerifier(context: Buffer, stretched: Buffer, random: Buffer
       ]) {
         transcript.update(Buffer.of(part.length, 0, 0, 0, 0, 0, 0, 0)).update(part)
       }
-      const main = transcript.digest()
+      const mainKey = transcript.digest()
       const expand = (info: string, length: number) =>
-        Buffer.from(hkdfSync('sha256', main, Buffer.alloc(32), info, length))
-      const mac = (at: number, data: Buffer) =>
-        createHmac('sha256', expand('ConfirmationKeys', 64).subarray(at, at + 32))
+        Buffer.from(hkdfSync('sha256', mainKey, Buffer.alloc(32), info, length))
+      const mac = (offset: number, data: Buffer) =>
+        createHmac('sha256', expand('ConfirmationKeys', 64).subarray(offset, offset + 32))
           .update(data)
           .digest()
       return mac(0, share).equals(clientConfirm)
@@ -78,8 +78,8 @@ function encodeShortestInteger(value: bigint): Buffer {
 }
 
 function decodePoint(hex: string): Point {
-  const full = String(ECDH.convertKey(hex, 'prime256v1', 'hex', 'hex', 'uncompressed'))
-  return [BigInt(`0x${full.slice(2, 66)}`), BigInt(`0x${full.slice(66)}`), 1n]
+  const uncompressed = String(ECDH.convertKey(hex, 'prime256v1', 'hex', 'hex', 'uncompressed'))
+  return [BigInt(`0x${uncompressed.slice(2, 66)}`), BigInt(`0x${uncompressed.slice(66)}`), 1n]
 }
 
 function encodePoint([x, y, z]: Point): Buffer {

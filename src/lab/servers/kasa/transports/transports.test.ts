@@ -1,10 +1,12 @@
 import { once } from 'node:events'
 import { afterEach, describe, expect, test } from 'vitest'
 import type { MalformedResponseKind } from '../faults.ts'
+import { post } from '../test-client.ts'
 import {
   cleanUp,
-  clientOf,
-  connectedClient,
+  connectTestKlapClient,
+  createTestKlapClient,
+  createTestXorClient,
   DEVICE_ID,
   isOutletOn,
   RELAY_OK_REPLY,
@@ -13,21 +15,19 @@ import {
   SYSINFO_REQUEST,
   startTestLab,
   violationCodes,
-  xorClientOf,
-} from '../test-bench.ts'
-import { post } from '../test-client.ts'
+} from '../test-helpers.ts'
 
 afterEach(cleanUp)
 
 describe('transports', () => {
   test('a legacy strip handles fragmented and consecutive requests on one connection, and refuses KLAP', async () => {
     const lab = await startTestLab({ transport: 'legacy-xor' })
-    lab.strip('strip').set({ fragmentAnswers: true })
-    const client = xorClientOf(lab)
+    lab.strip('strip').set({ fragmentsResponses: true })
+    const client = createTestXorClient(lab)
     expect((await client.query(SYSINFO_REQUEST)).system.get_sysinfo.deviceId).toBe(DEVICE_ID)
     expect(await client.query(relayRequest(2, 0))).toEqual(RELAY_OK_REPLY)
     expect(isOutletOn(lab, 2)).toBe(false)
-    expect(await requestOutcome(clientOf(lab).handshake())).toBe('ECONNREFUSED')
+    expect(await requestOutcome(createTestKlapClient(lab).handshake())).toBe('ECONNREFUSED')
     expect(violationCodes(lab)).toEqual([])
   })
 
@@ -36,15 +36,15 @@ describe('transports', () => {
     const strip = lab.strip('strip')
     const { klap, legacy } = strip.ports
     await strip.setTransport('legacy-xor')
-    expect(await requestOutcome(clientOf(lab).handshake())).toBe('ECONNREFUSED')
-    expect((await xorClientOf(lab).query(SYSINFO_REQUEST)).system.get_sysinfo.child_num).toBe(6)
+    expect(await requestOutcome(createTestKlapClient(lab).handshake())).toBe('ECONNREFUSED')
+    expect((await createTestXorClient(lab).query(SYSINFO_REQUEST)).system.get_sysinfo.child_num).toBe(6)
     await lab.act({ kind: 'strip-reboot', strip: 'strip', outlets: 'last' })
     expect(await lab.until((state) => state.strips[0]!.reachable, 5000)).toBe(true)
     await lab.settled()
     expect(strip.transport).toBe('klap-v2')
-    await expect.poll(() => clientOf(lab).handshake().catch(String), { timeout: 5000 }).toBe(200)
+    await expect.poll(() => createTestKlapClient(lab).handshake().catch(String), { timeout: 5000 }).toBe(200)
     expect(strip.ports).toMatchObject({ klap, legacy })
-    const refused = xorClientOf(lab)
+    const refused = createTestXorClient(lab)
     await once(refused.socket, 'close').catch(() => {})
     expect(refused.socket.destroyed).toBe(true)
   })
@@ -57,7 +57,7 @@ describe('transports', () => {
   ])('a legacy strip can send a malformed response: %s', async (garbage, heard) => {
     const lab = await startTestLab({ transport: 'legacy-xor' })
     lab.strip('strip').plan({ kind: 'garbage-answer', count: 1, garbage })
-    const client = xorClientOf(lab)
+    const client = createTestXorClient(lab)
     client.send(relayRequest(0, 0))
     const frame = await client.readFrame()
     if (heard === 'noise') expect(() => JSON.parse(frame)).toThrow()
@@ -68,16 +68,16 @@ describe('transports', () => {
   test('a legacy strip can lose messages, and rejects oversized frames and concurrent requests', async () => {
     const lab = await startTestLab({ transport: 'legacy-xor' })
     lab.strip('strip').plan({ kind: 'lose-answer', count: 1 })
-    const lost = xorClientOf(lab)
+    const lost = createTestXorClient(lab)
     lost.send(relayRequest(0, 0))
     expect(await lost.readFrame()).toBe('closed')
     expect(isOutletOn(lab, 0)).toBe(false)
-    const absurd = xorClientOf(lab)
+    const absurd = createTestXorClient(lab)
     absurd.socket.write(Buffer.from([0x7f, 0xff, 0xff, 0xff]))
     expect(await absurd.readFrame()).toBe('closed')
-    lab.strip('strip').set({ slowMs: 200 })
-    const one = xorClientOf(lab)
-    const two = xorClientOf(lab)
+    lab.strip('strip').set({ responseDelayMs: 200 })
+    const one = createTestXorClient(lab)
+    const two = createTestXorClient(lab)
     one.send(SYSINFO_REQUEST)
     two.send(SYSINFO_REQUEST)
     const heard = (await Promise.all([one.readFrame(), two.readFrame()])).map((frame) =>
@@ -89,7 +89,7 @@ describe('transports', () => {
 
   test('connections to an offline strip time out, its relays keep their state, and it responds again when online', async () => {
     const lab = await startTestLab()
-    const client = await connectedClient(lab)
+    const client = await connectTestKlapClient(lab)
     await lab.act({ kind: 'strip-offline', strip: 'strip' })
     expect(await requestOutcome(client.send(relayRequest(0, 0), {}, 300))).toBe('TIMEOUT')
     expect(await requestOutcome(post(`${client.base}/app/handshake1`, Buffer.alloc(16), {}, false, 300))).toBe(
@@ -97,7 +97,7 @@ describe('transports', () => {
     )
     expect(isOutletOn(lab, 0)).toBe(true)
     await lab.act({ kind: 'strip-online', strip: 'strip' })
-    expect(await clientOf(lab).handshake()).toBe(200)
+    expect(await createTestKlapClient(lab).handshake()).toBe(200)
     expect(isOutletOn(lab, 0)).toBe(true)
   })
 })

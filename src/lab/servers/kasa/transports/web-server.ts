@@ -1,7 +1,7 @@
 import { createServer, type IncomingMessage, type Server, type ServerResponse } from 'node:http'
 import type { Device } from '../device.ts'
-import { deliverDeviceResponse, sendHttpResponse } from './http-answer.ts'
-import { httpRejectionReason, sessionCookie } from './http-manners.ts'
+import { deliverDeviceResponse, sendHttpResponse } from './http-response.ts'
+import { httpRejectionReason, readRequestSessionCookie } from './http-validation.ts'
 
 const MAX_BODY_BYTES = 16_384
 
@@ -13,7 +13,7 @@ type PlainResponse = { readonly status: number; readonly body: Buffer; readonly 
 /** Either a response from the transport itself, or a decrypted request for the device to execute. */
 export type TransportResult =
   | PlainResponse
-  | { readonly text: string; seal(answer: string): Buffer; endSession(): void }
+  | { readonly text: string; encryptResponse(plaintext: string): Buffer; endSession(): void }
 
 export const emptyResponse = (status: number): PlainResponse => ({ status, body: Buffer.alloc(0) })
 export const jsonResponse = (value: object): PlainResponse => ({
@@ -34,7 +34,7 @@ export function createWebServer(context: WebContext): Server {
   const server = createServer({ requestTimeout: 0, headersTimeout: 0 })
   server.keepAliveTimeout = 0
   server.on('clientError', (_error, socket) => socket.destroy())
-  const take = (request: IncomingMessage, response: ServerResponse) => {
+  const onRequest = (request: IncomingMessage, response: ServerResponse) => {
     request.on('error', () => {})
     response.on('error', () => {})
     serveRequest(context, request, response).catch((error: unknown) => {
@@ -42,21 +42,21 @@ export function createWebServer(context: WebContext): Server {
       process.emitWarning(`the lab's strip failed: ${String(error)}`)
     })
   }
-  server.on('request', take)
-  server.on('checkContinue', take)
+  server.on('request', onRequest)
+  server.on('checkContinue', onRequest)
   return server
 }
 
 async function serveRequest(context: WebContext, request: IncomingMessage, response: ServerResponse): Promise<void> {
   const { device } = context
   if (!context.answers()) return
-  const leave = device.enter()
-  if (leave === undefined) {
+  const release = device.enter()
+  if (release === undefined) {
     request.socket.resetAndDestroy()
     return
   }
   // The device can accept the next request once the client disconnects or the response is complete.
-  request.socket.once('close', leave)
+  request.socket.once('close', release)
   try {
     const body = await readBody(request)
     if (body === undefined) {
@@ -66,8 +66,8 @@ async function serveRequest(context: WebContext, request: IncomingMessage, respo
     if (!context.answers()) return
     await dispatchRequest(context, request, response, body)
   } finally {
-    request.socket.removeListener('close', leave)
-    leave()
+    request.socket.removeListener('close', release)
+    release()
   }
 }
 
@@ -78,23 +78,23 @@ async function dispatchRequest(
   body: Buffer,
 ): Promise<void> {
   const { device } = context
-  const odd = httpRejectionReason(request)
-  const cookie = sessionCookie(request)
-  if (odd !== undefined || cookie === 'unclean') {
-    if (odd !== undefined) device.recordViolation('unusual-http', odd)
+  const rejectionReason = httpRejectionReason(request)
+  const cookie = readRequestSessionCookie(request)
+  if (rejectionReason !== undefined || cookie === 'unclean') {
+    if (rejectionReason !== undefined) device.recordViolation('unusual-http', rejectionReason)
     else device.recordViolation('cookie-with-attributes', 'the cookie holds more than the session')
     return sendHttpResponse(device, response, 400, Buffer.alloc(0))
   }
   const url = new URL(request.url ?? '/', 'http://strip.invalid')
   const port = request.socket.localPort ?? 0
-  const handled = await context.handle({ url, body, port, cookie: cookie === 'none' ? '' : cookie.id })
-  if ('status' in handled) {
-    if (handled.setCookie !== undefined) response.setHeader('Set-Cookie', handled.setCookie)
-    return sendHttpResponse(device, response, handled.status, handled.body)
+  const result = await context.handle({ url, body, port, cookie: cookie === 'none' ? '' : cookie.id })
+  if ('status' in result) {
+    if (result.setCookie !== undefined) response.setHeader('Set-Cookie', result.setCookie)
+    return sendHttpResponse(device, response, result.status, result.body)
   }
-  const answered = await device.query(handled.text, context.transport(), request.socket)
-  if (device.faults.sessionDiesAfterOneRequest) handled.endSession()
-  if (context.answers()) await deliverDeviceResponse(device, response, answered, handled.seal)
+  const deviceResponse = await device.query(result.text, context.transport(), request.socket)
+  if (device.faults.dropsSessionAfterRequest) result.endSession()
+  if (context.answers()) await deliverDeviceResponse(device, response, deviceResponse, result.encryptResponse)
 }
 
 async function readBody(request: IncomingMessage): Promise<Buffer | undefined> {

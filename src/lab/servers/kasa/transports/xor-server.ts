@@ -1,19 +1,19 @@
 import type { Socket } from 'node:net'
 import type { Device, DeviceResponse } from '../device.ts'
-import { invalidPayload } from './wire-garbage.ts'
+import { invalidPayload } from './malformed-payloads.ts'
 import { xorDecrypt, xorFrame } from './xor-cipher.ts'
 
 const MAX_FRAME_BYTES = 16_384
 const FRAGMENT_BYTES = 5
 
 /** Serves one connection of the legacy protocol, reassembling requests that arrive in fragments. */
-export function serveXor(device: Device, socket: Socket, answers: () => boolean): void {
+export function serveXor(device: Device, socket: Socket, isResponding: () => boolean): void {
   let pending = Buffer.alloc(0)
-  let working = false
+  let isBusy = false
   socket.on('data', (chunk: Buffer) => {
-    if (!answers()) return
+    if (!isResponding()) return
     pending = Buffer.concat([pending, chunk])
-    if (working) {
+    if (isBusy) {
       device.recordViolation('concurrent-query', 'more was sent before the answer came')
       socket.resetAndDestroy()
       return
@@ -28,55 +28,64 @@ export function serveXor(device: Device, socket: Socket, answers: () => boolean)
     if (pending.length < 4 + length) return
     const request = pending.subarray(4, 4 + length)
     pending = Buffer.from(pending.subarray(4 + length))
-    working = true
-    serveRequest(device, socket, request, answers)
+    isBusy = true
+    serveRequest(device, socket, request, isResponding)
       .catch((error: unknown) => {
         socket.destroy()
         process.emitWarning(`the lab's strip failed: ${String(error)}`)
       })
       .finally(() => {
-        working = false
+        isBusy = false
       })
   })
 }
 
-async function serveRequest(device: Device, socket: Socket, request: Buffer, answers: () => boolean): Promise<void> {
-  const leave = device.enter()
-  if (leave === undefined) {
+async function serveRequest(
+  device: Device,
+  socket: Socket,
+  request: Buffer,
+  isResponding: () => boolean,
+): Promise<void> {
+  const release = device.enter()
+  if (release === undefined) {
     socket.resetAndDestroy()
     return
   }
-  socket.once('close', leave)
+  socket.once('close', release)
   try {
-    const answer = await device.query(xorDecrypt(request), 'legacy-xor', socket)
-    if (answers()) await deliverDeviceResponse(device, socket, answer)
+    const response = await device.query(xorDecrypt(request), 'legacy-xor', socket)
+    if (isResponding()) await deliverDeviceResponse(device, socket, response)
   } finally {
-    socket.removeListener('close', leave)
-    leave()
+    socket.removeListener('close', release)
+    release()
   }
 }
 
-async function deliverDeviceResponse(device: Device, socket: Socket, answer: DeviceResponse): Promise<void> {
-  if (answer.how === 'silence') return
-  if (answer.how === 'cut') {
+async function deliverDeviceResponse(device: Device, socket: Socket, response: DeviceResponse): Promise<void> {
+  if (response.how === 'silence') return
+  if (response.how === 'cut') {
     socket.resetAndDestroy()
     return
   }
-  if (answer.how === 'garbage') {
-    sendGarbage(device, socket, answer)
+  if (response.how === 'garbage') {
+    sendMalformedResponse(device, socket, response)
     return
   }
-  const frame = xorFrame(answer.text)
-  await sendFrame(device, socket, answer.twice ? Buffer.concat([frame, frame]) : frame)
+  const frame = xorFrame(response.text)
+  await sendFrame(device, socket, response.twice ? Buffer.concat([frame, frame]) : frame)
   if (device.faults.closesConnections) socket.end()
 }
 
-function sendGarbage(device: Device, socket: Socket, answer: Extract<DeviceResponse, { how: 'garbage' }>): void {
-  const frame = xorFrame(answer.text)
-  switch (answer.garbage) {
+function sendMalformedResponse(
+  device: Device,
+  socket: Socket,
+  response: Extract<DeviceResponse, { how: 'garbage' }>,
+): void {
+  const frame = xorFrame(response.text)
+  switch (response.garbage) {
     case 'not-json':
     case 'not-an-object':
-      socket.write(xorFrame(invalidPayload(answer.garbage)))
+      socket.write(xorFrame(invalidPayload(response.garbage)))
       break
     case 'empty':
       socket.write(Buffer.alloc(4))
@@ -97,12 +106,12 @@ function sendGarbage(device: Device, socket: Socket, answer: Extract<DeviceRespo
 }
 
 async function sendFrame(device: Device, socket: Socket, frame: Buffer): Promise<void> {
-  if (!device.faults.fragmentAnswers) {
+  if (!device.faults.fragmentsResponses) {
     socket.write(frame)
     return
   }
-  for (let at = 0; at < frame.length && !socket.destroyed; at += FRAGMENT_BYTES) {
-    socket.write(frame.subarray(at, at + FRAGMENT_BYTES))
+  for (let offset = 0; offset < frame.length && !socket.destroyed; offset += FRAGMENT_BYTES) {
+    socket.write(frame.subarray(offset, offset + FRAGMENT_BYTES))
     await new Promise((resolve) => setImmediate(resolve))
   }
 }

@@ -18,12 +18,12 @@ export type KlapKeys = {
 }
 
 /** Derives the session's keys from both seeds and the account's hash. */
-export function deriveKeys(local: Uint8Array, remote: Uint8Array, auth: Uint8Array): KlapKeys {
-  const ivAndSeq = sha256('iv', local, remote, auth)
+export function deriveKeys(localSeed: Uint8Array, remoteSeed: Uint8Array, auth: Uint8Array): KlapKeys {
+  const ivAndSeq = sha256('iv', localSeed, remoteSeed, auth)
   return {
-    key: sha256('lsk', local, remote, auth).subarray(0, 16),
+    key: sha256('lsk', localSeed, remoteSeed, auth).subarray(0, 16),
     iv: ivAndSeq.subarray(0, 12),
-    signature: sha256('ldk', local, remote, auth).subarray(0, 28),
+    signature: sha256('ldk', localSeed, remoteSeed, auth).subarray(0, 28),
     firstSeq: ivAndSeq.readInt32BE(28),
   }
 }
@@ -31,28 +31,30 @@ export function deriveKeys(local: Uint8Array, remote: Uint8Array, auth: Uint8Arr
 /** Returns the next sequence number, which wraps from 2^31 - 1 to -2^31 like the device's counter. */
 export const nextSeq = (seq: number): number => (seq === SEQ_MAX ? SEQ_MIN : seq + 1)
 
-const seqBytes = (seq: number): Buffer => {
+const encodeSeq = (seq: number): Buffer => {
   const bytes = Buffer.alloc(4)
   bytes.writeInt32BE(seq)
   return bytes
 }
 
 const sign = (keys: KlapKeys, seq: number, ciphertext: Uint8Array): Buffer =>
-  sha256(keys.signature, seqBytes(seq), ciphertext)
+  sha256(keys.signature, encodeSeq(seq), ciphertext)
 
 /**
  * Encrypts a request with AES-128-CBC and PKCS#7 padding. The body is `sha256(sig || seq || ciphertext) || ciphertext`.
  */
 export function encrypt(keys: KlapKeys, seq: number, plaintext: string): Buffer {
-  const cipher = createCipheriv('aes-128-cbc', keys.key, Buffer.concat([keys.iv, seqBytes(seq)]))
+  const cipher = createCipheriv('aes-128-cbc', keys.key, Buffer.concat([keys.iv, encodeSeq(seq)]))
   const ciphertext = Buffer.concat([cipher.update(plaintext, 'utf8'), cipher.final()])
   return Buffer.concat([sign(keys, seq, ciphertext), ciphertext])
 }
 
-export type Decrypted = { readonly ok: true; readonly text: string } | { readonly ok: false; readonly odd: string }
+export type KlapDecryptResult =
+  | { readonly ok: true; readonly text: string }
+  | { readonly ok: false; readonly odd: string }
 
 /** Verifies the signature of a reply and decrypts it, or returns why that failed. */
-export function decrypt(keys: KlapKeys, seq: number, body: Buffer): Decrypted {
+export function decrypt(keys: KlapKeys, seq: number, body: Buffer): KlapDecryptResult {
   const ciphertext = body.subarray(SIGNATURE_BYTES)
   if (body.length < SIGNATURE_BYTES + BLOCK_BYTES || ciphertext.length % BLOCK_BYTES !== 0) {
     return { ok: false, odd: `the response has an invalid length for an encrypted message (${body.length} bytes)` }
@@ -61,7 +63,7 @@ export function decrypt(keys: KlapKeys, seq: number, body: Buffer): Decrypted {
     return { ok: false, odd: 'the response has an invalid signature' }
   }
   try {
-    const decipher = createDecipheriv('aes-128-cbc', keys.key, Buffer.concat([keys.iv, seqBytes(seq)]))
+    const decipher = createDecipheriv('aes-128-cbc', keys.key, Buffer.concat([keys.iv, encodeSeq(seq)]))
     return { ok: true, text: Buffer.concat([decipher.update(ciphertext), decipher.final()]).toString('utf8') }
   } catch {
     return { ok: false, odd: 'could not decrypt the response' }

@@ -21,13 +21,23 @@ export function authHash(version: KlapVersion, { username, password }: Credentia
 }
 
 /** Returns the proof that the device sends in its reply to handshake1. */
-export function serverProof(version: KlapVersion, local: Uint8Array, remote: Uint8Array, auth: Uint8Array): Buffer {
-  return version === 'v1' ? sha256(local, auth) : sha256(local, remote, auth)
+export function serverProof(
+  version: KlapVersion,
+  localSeed: Uint8Array,
+  remoteSeed: Uint8Array,
+  auth: Uint8Array,
+): Buffer {
+  return version === 'v1' ? sha256(localSeed, auth) : sha256(localSeed, remoteSeed, auth)
 }
 
 /** Returns the proof that the client sends as the body of handshake2. */
-export function clientProof(version: KlapVersion, local: Uint8Array, remote: Uint8Array, auth: Uint8Array): Buffer {
-  return version === 'v1' ? sha256(remote, auth) : sha256(remote, local, auth)
+export function clientProof(
+  version: KlapVersion,
+  localSeed: Uint8Array,
+  remoteSeed: Uint8Array,
+  auth: Uint8Array,
+): Buffer {
+  return version === 'v1' ? sha256(remoteSeed, auth) : sha256(remoteSeed, localSeed, auth)
 }
 
 /**
@@ -36,14 +46,14 @@ export function clientProof(version: KlapVersion, local: Uint8Array, remote: Uin
  */
 export function matchProof(
   proof: Uint8Array,
-  local: Uint8Array,
-  remote: Uint8Array,
+  localSeed: Uint8Array,
+  remoteSeed: Uint8Array,
   candidates: Iterable<Credentials>,
 ): { version: KlapVersion; auth: Buffer; credentials: Credentials } | undefined {
   for (const credentials of candidates) {
     for (const version of ['v2', 'v1'] as const) {
       const auth = authHash(version, credentials)
-      const expected = serverProof(version, local, remote, auth)
+      const expected = serverProof(version, localSeed, remoteSeed, auth)
       if (proof.length === expected.length && timingSafeEqual(proof, expected)) return { version, auth, credentials }
     }
   }

@@ -20,36 +20,42 @@ const PROOF_BYTES = 32
  */
 export function klapHandshake({ endpoint, account, runtime }: TransportContext): Handshake {
   return async (signal) => {
-    const local = runtime.randomBytes(SEED_BYTES)
-    const first = await post(endpoint, '/app/handshake1', local, {}, signal)
-    if (!first.ok) return handshakeFailure(first.cause, first.what)
-    if (first.status !== 200 || first.body.length !== SEED_BYTES + PROOF_BYTES) {
-      const answered = first.status === 200 ? `${first.body.length} bytes` : first.status
+    const localSeed = runtime.randomBytes(SEED_BYTES)
+    const handshake1 = await post(endpoint, '/app/handshake1', localSeed, {}, signal)
+    if (!handshake1.ok) return handshakeFailure(handshake1.cause, handshake1.what)
+    if (handshake1.status !== 200 || handshake1.body.length !== SEED_BYTES + PROOF_BYTES) {
+      const responseSummary = handshake1.status === 200 ? `${handshake1.body.length} bytes` : handshake1.status
       // A 5xx status indicates an overloaded device rather than unsupported firmware.
-      const cause = first.status >= 500 ? 'garbage' : 'foreign'
+      const cause = handshake1.status >= 500 ? 'garbage' : 'foreign'
       return handshakeFailure(
         cause,
-        `the device returned ${answered} in response to a KLAP handshake on port ${endpoint.port}`,
+        `the device returned ${responseSummary} in response to a KLAP handshake on port ${endpoint.port}`,
       )
     }
-    const given = parseSessionCookie(first.setCookie)
-    if (given === undefined) return handshakeFailure('foreign', 'the KLAP handshake response has no session cookie')
-    const remote = first.body.subarray(0, SEED_BYTES)
-    const match = matchProof(first.body.subarray(SEED_BYTES), local, remote, account.candidates())
+    const sessionCookie = parseSessionCookie(handshake1.setCookie)
+    if (sessionCookie === undefined)
+      return handshakeFailure('foreign', 'the KLAP handshake response has no session cookie')
+    const remoteSeed = handshake1.body.subarray(0, SEED_BYTES)
+    const match = matchProof(handshake1.body.subarray(SEED_BYTES), localSeed, remoteSeed, account.candidates())
     if (match === undefined)
       return handshakeFailure(
         'mismatch',
         `${account.refusal()} (if the credentials are correct, ${COMPATIBILITY_HINT})`,
       )
     account.rememberAccepted(match.credentials)
-    const proof = clientProof(match.version, local, remote, match.auth)
-    const second = await post(endpoint, '/app/handshake2', proof, { Cookie: given.cookie }, signal)
-    if (!second.ok) return handshakeFailure(second.cause, second.what)
-    if (second.status !== 200) {
-      return handshakeFailure('session-lost', `the device returned HTTP ${second.status} for the second handshake`)
+    const proof = clientProof(match.version, localSeed, remoteSeed, match.auth)
+    const handshake2 = await post(endpoint, '/app/handshake2', proof, { Cookie: sessionCookie.cookie }, signal)
+    if (!handshake2.ok) return handshakeFailure(handshake2.cause, handshake2.what)
+    if (handshake2.status !== 200) {
+      return handshakeFailure('session-lost', `the device returned HTTP ${handshake2.status} for the second handshake`)
     }
-    const request = createRequestSender(endpoint, given.cookie, deriveKeys(local, remote, match.auth), match.version)
-    return { ok: true, value: { timeoutSeconds: given.timeoutSeconds, request } }
+    const request = createRequestSender(
+      endpoint,
+      sessionCookie.cookie,
+      deriveKeys(localSeed, remoteSeed, match.auth),
+      match.version,
+    )
+    return { ok: true, value: { timeoutSeconds: sessionCookie.timeoutSeconds, request } }
   }
 }
 
@@ -60,16 +66,18 @@ function createRequestSender(
   version: KlapVersion,
 ): Session['request'] {
   let seq = keys.firstSeq
-  return async (question, signal, mayLeave) => {
+  return async (payload, signal, canSend) => {
     seq = nextSeq(seq)
-    const body = encrypt(keys, seq, question)
-    const reply = await post(endpoint, `/app/request?seq=${seq}`, body, { Cookie: cookie }, signal, mayLeave)
+    const body = encrypt(keys, seq, payload)
+    const reply = await post(endpoint, `/app/request?seq=${seq}`, body, { Cookie: cookie }, signal, canSend)
     if (!reply.ok) return requestFailure(reply.cause, reply.what, reply.connected)
     if (reply.status !== 200) {
       const cause = reply.status === 403 ? 'session-lost' : 'garbage'
       return requestFailure(cause, `the device returned HTTP ${reply.status} for a request in an open session`)
     }
-    const plain = decrypt(keys, seq, reply.body)
-    return plain.ok ? { ok: true, text: plain.text, via: `klap-${version}` } : requestFailure('garbage', plain.odd)
+    const decrypted = decrypt(keys, seq, reply.body)
+    return decrypted.ok
+      ? { ok: true, text: decrypted.text, via: `klap-${version}` }
+      : requestFailure('garbage', decrypted.odd)
   }
 }

@@ -15,14 +15,14 @@ export function xorEncrypt(text: string): Buffer {
 }
 
 export function xorDecrypt(bytes: Uint8Array): string {
-  const plain = Buffer.alloc(bytes.length)
+  const plaintext = Buffer.alloc(bytes.length)
   let key = INITIAL_KEY
   for (let index = 0; index < bytes.length; index += 1) {
     const byte = bytes[index] as number
-    plain[index] = byte ^ key
+    plaintext[index] = byte ^ key
     key = byte
   }
-  return plain.toString('utf8')
+  return plaintext.toString('utf8')
 }
 
 /** Frames a message for TCP as a 4-byte big-endian length followed by the obfuscated text. UDP omits the length. */

@@ -1,12 +1,12 @@
 import { connect } from 'node:net'
-import { durationText } from '../../../../../core/phrase.ts'
+import { formatDurationText } from '../../../../../core/format.ts'
 import {
   alwaysSend,
-  DEADLINE_PASSED,
+  classifySocketError,
+  DEADLINE_PASSED_FAILURE,
   type ExchangeResult,
   type FailureCause,
   resetConnection,
-  socketFailure,
   type Transport,
 } from '../exchange.ts'
 import type { Endpoint } from '../http.ts'
@@ -29,7 +29,7 @@ export class XorTransport implements Transport {
   /** There is nothing to prepare, because each request opens its own connection. */
   async prepareSession(): Promise<void> {}
 
-  exchange(question: string, signal: AbortSignal, mayLeave = alwaysSend): Promise<ExchangeResult> {
+  exchange(payload: string, signal: AbortSignal, canSend = alwaysSend): Promise<ExchangeResult> {
     if (signal.aborted) {
       return Promise.resolve({
         ok: false,
@@ -57,13 +57,13 @@ export class XorTransport implements Transport {
     const onAbort = () => fail('aborted', 'the call was cancelled')
     const timer = setTimeout(() => {
       const what = sent ? 'no complete response' : 'no connection'
-      fail('timeout', `${what} on port ${port} within ${durationText(timeoutMs)}`)
+      fail('timeout', `${what} on port ${port} within ${formatDurationText(timeoutMs)}`)
     }, timeoutMs)
     signal.addEventListener('abort', onAbort, { once: true })
     socket.on('connect', () => {
-      if (!mayLeave()) return settle(DEADLINE_PASSED)
+      if (!canSend()) return settle(DEADLINE_PASSED_FAILURE)
       sent = true
-      socket.write(xorFrame(question))
+      socket.write(xorFrame(payload))
     })
     socket.on('data', (chunk) => {
       received = Buffer.concat([received, chunk])
@@ -73,7 +73,7 @@ export class XorTransport implements Transport {
       if (frame.kind === 'complete') settle({ ok: true, text: frame.text, via: 'legacy-xor' })
     })
     socket.on('error', (error) => {
-      const { cause, what } = socketFailure(error, port)
+      const { cause, what } = classifySocketError(error, port)
       fail(cause, what)
     })
     socket.on('close', () =>

@@ -7,11 +7,11 @@ const DEFAULT_SEED = 'GqY5o136oa4i6VprTlMW2DpVXxmfW8'
 /** The format in which the device stores the password, from `extra_crypt` in its reply to `pake_register`. */
 export type PasswordFormat = { readonly type?: string; readonly params?: Readonly<Record<string, unknown>> }
 
-const octetsOf = (mac: string): string[] => mac.toUpperCase().match(/[0-9A-F]{2}/g) ?? []
+const parseMacOctets = (mac: string): string[] => mac.toUpperCase().match(/[0-9A-F]{2}/g) ?? []
 
 /** Returns the passcode of a device that is not bound to an account. */
-export function defaultPasscode(mac: string): string {
-  const bytes = Buffer.from(octetsOf(mac).join(''), 'hex')
+export function deriveDefaultPasscode(mac: string): string {
+  const bytes = Buffer.from(parseMacOctets(mac).join(''), 'hex')
   const material = Buffer.concat([Buffer.from(DEFAULT_SEED), bytes.subarray(3, 6), bytes.subarray(0, 3)])
   const derived = hkdfSync('sha256', material, 'tp-kdf-salt-default-passcode', 'tp-kdf-info-default-passcode', 32)
   return Buffer.from(derived).toString('hex').toUpperCase()
@@ -21,7 +21,7 @@ export function defaultPasscode(mac: string): string {
  * Returns the passcode of an account, or undefined for an unsupported format such as crypt(3). A guess would count as a
  * failed login.
  */
-export function accountPasscode(
+export function deriveAccountPasscode(
   { username, password }: Credentials,
   { type, params = {} }: PasswordFormat,
   mac: string,
@@ -39,7 +39,7 @@ export function accountPasscode(
     case 2:
       return hash('sha1', password)
     case 3:
-      return hash('sha1', `${hash('md5', username)}_${octetsOf(mac).join(':')}`)
+      return hash('sha1', `${hash('md5', username)}_${parseMacOctets(mac).join(':')}`)
     default:
       return password
   }

@@ -15,7 +15,7 @@ import {
   type StepResult,
   type TransportContext,
 } from '../session.ts'
-import { accountPasscode, defaultPasscode, type PasswordFormat } from './passcode.ts'
+import { deriveAccountPasscode, deriveDefaultPasscode, type PasswordFormat } from './passcode.ts'
 import { prove } from './spake2plus.ts'
 
 /*
@@ -28,8 +28,8 @@ const CIPHER = 'aes_128_ccm'
 const TAG_BYTES = 16
 /** Devices request 3000 iterations. The number is capped because hashing cannot be aborted. */
 const MAX_ITERATIONS = 200_000
-const PAKE_UNBOUND = 0
-const PAKE_ACCOUNT = [2, 5]
+const PAKE_UNBOUND_TYPE = 0
+const PAKE_ACCOUNT_TYPES = [2, 5]
 const LOGIN_REJECTED_CODES = [-2203, -2101, -1501]
 
 const base64BytesSchema = z
@@ -76,26 +76,26 @@ const sessionGrantSchema = z.object({
 })
 
 type LoginOptions = z.output<typeof loginOptionsSchema>
-type Passcode = { readonly type: 'userpw' | 'default_userpw'; of(storedAs: PasswordFormat): string | undefined }
+type Passcode = { readonly type: 'userpw' | 'default_userpw'; of(format: PasswordFormat): string | undefined }
 
 const unsupportedVariantFailure = (variant: string): ExchangeFailure =>
   handshakeFailure('unsupported', `the device uses an unsupported TPAP variant (${variant}): ${COMPATIBILITY_HINT}`)
 
 /** Implements TPAP: a SPAKE2+ login in which both sides prove that they know the password, then AES-CCM requests. */
-export function tpapHandshake(link: TransportContext): Handshake {
-  const pause = new LoginBackoff(() => link.runtime.monoMs())
+export function tpapHandshake(context: TransportContext): Handshake {
+  const backoff = new LoginBackoff(() => context.runtime.monoMs())
   return async (signal) => {
-    const offered = await fetchLoginOptions(link.endpoint, signal)
-    if (!offered.ok) return offered
-    const passcode = passcodeFor(link, offered.value)
+    const options = await fetchLoginOptions(context.endpoint, signal)
+    if (!options.ok) return options
+    const passcode = selectPasscode(context, options.value)
     if (!passcode.ok) return passcode
-    const attempt = `${offered.value.mac} ${passcode.value.of({})}`
-    const paused = pause.holds(attempt)
-    if (paused !== undefined)
-      return handshakeFailure('denied', `${paused} (if the credentials are correct, ${COMPATIBILITY_HINT})`)
-    const session = await logIn(link, offered.value, passcode.value, signal)
-    if (session.ok) pause.accepted()
-    else if (session.cause === 'denied') pause.refused(attempt)
+    const credentialsKey = `${options.value.mac} ${passcode.value.of({})}`
+    const backoffReason = backoff.holds(credentialsKey)
+    if (backoffReason !== undefined)
+      return handshakeFailure('denied', `${backoffReason} (if the credentials are correct, ${COMPATIBILITY_HINT})`)
+    const session = await logIn(context, options.value, passcode.value, signal)
+    if (session.ok) backoff.accepted()
+    else if (session.cause === 'denied') backoff.refused(credentialsKey)
     return session
   }
 }
@@ -109,48 +109,49 @@ function postLogin(endpoint: Endpoint, params: object, signal: AbortSignal) {
 async function fetchLoginOptions(endpoint: Endpoint, signal: AbortSignal): Promise<StepResult<LoginOptions>> {
   const first = parseFirstReply(await postLogin(endpoint, { sub_method: 'discover' }, signal), 'TPAP')
   if (!first.ok) return first
-  const answer = envelopeSchema.safeParse(first.value).data
-  if (answer?.error_info?.lockedMinute) return loginDeniedFailure(answer)
-  const value = loginOptionsSchema.safeParse(answer?.result).data
+  const envelope = envelopeSchema.safeParse(first.value).data
+  if (envelope?.error_info?.lockedMinute) return loginDeniedFailure(envelope)
+  const value = loginOptionsSchema.safeParse(envelope?.result).data
   if (value === undefined) return handshakeFailure('foreign', 'the device does not support TPAP')
   return value.tpap.tls === 0 ? { ok: true, value } : unsupportedVariantFailure('TLS')
 }
 
-function passcodeFor({ account }: TransportContext, { mac, tpap }: LoginOptions): StepResult<Passcode> {
-  if (tpap.pake.includes(PAKE_UNBOUND))
-    return { ok: true, value: { type: 'default_userpw', of: () => defaultPasscode(mac) } }
-  if (!tpap.pake.some((kind) => PAKE_ACCOUNT.includes(kind))) return unsupportedVariantFailure('no password login')
-  const own = account.likeliestCredentials()
-  if (typeof own === 'string')
-    return handshakeFailure('denied', `the device is linked to a TP-Link account, but ${own}`)
-  return { ok: true, value: { type: 'userpw', of: (storedAs) => accountPasscode(own, storedAs, mac) } }
+function selectPasscode({ account }: TransportContext, { mac, tpap }: LoginOptions): StepResult<Passcode> {
+  if (tpap.pake.includes(PAKE_UNBOUND_TYPE))
+    return { ok: true, value: { type: 'default_userpw', of: () => deriveDefaultPasscode(mac) } }
+  if (!tpap.pake.some((kind) => PAKE_ACCOUNT_TYPES.includes(kind)))
+    return unsupportedVariantFailure('no password login')
+  const credentials = account.preferredCredentials()
+  if (typeof credentials === 'string')
+    return handshakeFailure('denied', `the device is linked to a TP-Link account, but ${credentials}`)
+  return { ok: true, value: { type: 'userpw', of: (format) => deriveAccountPasscode(credentials, format, mac) } }
 }
 
 function loginDeniedFailure({ error_code: code, error_info: info }: z.output<typeof envelopeSchema>): ExchangeFailure {
-  const what = info?.lockedMinute
+  const message = info?.lockedMinute
     ? `logins are blocked for ${info.lockedMinute} min after too many failed attempts`
     : `the device rejected the username and password with error ${code} (if the credentials are correct, ${COMPATIBILITY_HINT})`
-  return handshakeFailure('denied', what)
+  return handshakeFailure('denied', message)
 }
 
-async function loginStep<T>(
+async function sendLoginStep<T>(
   endpoint: Endpoint,
   step: 'pake_register' | 'pake_share',
   params: object,
-  shape: z.ZodType<T>,
+  schema: z.ZodType<T>,
   signal: AbortSignal,
 ): Promise<StepResult<T>> {
   const reply = await postLogin(endpoint, { sub_method: step, ...params }, signal)
   if (!reply.ok) return handshakeFailure(reply.cause, reply.what)
-  const answer = envelopeSchema.safeParse(parseJson(reply.body.toString())).data
-  if (answer !== undefined && answer.error_code !== 0) {
+  const envelope = envelopeSchema.safeParse(parseJson(reply.body.toString())).data
+  if (envelope !== undefined && envelope.error_code !== 0) {
     // Firmware rejects a proof with various codes, and may count each rejection towards a lockout.
-    const counts = step === 'pake_share' || LOGIN_REJECTED_CODES.includes(answer.error_code)
-    return counts
-      ? loginDeniedFailure(answer)
-      : unsupportedVariantFailure(`login failed with error ${answer.error_code}`)
+    const isRejection = step === 'pake_share' || LOGIN_REJECTED_CODES.includes(envelope.error_code)
+    return isRejection
+      ? loginDeniedFailure(envelope)
+      : unsupportedVariantFailure(`login failed with error ${envelope.error_code}`)
   }
-  const value = shape.safeParse(answer?.result).data
+  const value = schema.safeParse(envelope?.result).data
   return value === undefined ? unsupportedVariantFailure(`unexpected response to ${step}`) : { ok: true, value }
 }
 
@@ -169,20 +170,20 @@ async function logIn(
     passcode_type: passcode.type,
     stok: null,
   }
-  const registered = await loginStep(endpoint, 'pake_register', registration, challengeSchema, signal)
+  const registered = await sendLoginStep(endpoint, 'pake_register', registration, challengeSchema, signal)
   if (!registered.ok) return registered
-  const asked = registered.value
-  if (asked.cipher_suites !== SUITE_P256_SHA256 || asked.encryption !== CIPHER)
+  const challenge = registered.value
+  if (challenge.cipher_suites !== SUITE_P256_SHA256 || challenge.encryption !== CIPHER)
     return unsupportedVariantFailure('unknown cipher')
-  const secret = passcode.of(asked.extra_crypt ?? {})
+  const secret = passcode.of(challenge.extra_crypt ?? {})
   if (secret === undefined) return unsupportedVariantFailure('unknown password hash')
-  const w = await promisify(pbkdf2)(secret, asked.dev_salt, asked.iterations, 80, 'sha256')
+  const w = await promisify(pbkdf2)(secret, challenge.dev_salt, challenge.iterations, 80, 'sha256')
   const proof = prove({
-    context: hash('sha256', Buffer.concat([Buffer.from('PAKE V1'), random, asked.dev_random]), 'buffer'),
+    context: hash('sha256', Buffer.concat([Buffer.from('PAKE V1'), random, challenge.dev_random]), 'buffer'),
     w0: w.subarray(0, 40),
     w1: w.subarray(40),
     x: runtime.randomBytes(40),
-    verifierShare: asked.dev_share,
+    verifierShare: challenge.dev_share,
   })
   if (proof === undefined) return handshakeFailure('garbage', 'the device sent an invalid TPAP key share')
   const share = {
@@ -191,9 +192,9 @@ async function logIn(
     // The nonce asks the device for a certificate. That certificate only identifies the manufacturer, so it is ignored.
     dac_nonce: tpap.dac ? runtime.randomBytes(32).toString('base64') : undefined,
   }
-  const granted = await loginStep(endpoint, 'pake_share', share, sessionGrantSchema, signal)
-  if (!granted.ok) return granted
-  const { dev_confirm: confirm, sessionId, stok, start_seq: firstSeq } = granted.value
+  const grant = await sendLoginStep(endpoint, 'pake_share', share, sessionGrantSchema, signal)
+  if (!grant.ok) return grant
+  const { dev_confirm: confirm, sessionId, stok, start_seq: firstSeq } = grant.value
   if (confirm.length !== proof.verifierConfirm.length || !timingSafeEqual(confirm, proof.verifierConfirm)) {
     return handshakeFailure('denied', 'the device accepted the login, but failed to prove that it knows the password')
   }
@@ -216,26 +217,26 @@ function createRequestSender(
   const derive = (name: string, length: number) =>
     Buffer.from(hkdfSync('sha256', sharedKey, `tp-kdf-salt-aes128-${name}`, `tp-kdf-info-aes128-${name}`, length))
   const key = derive('key', 16)
-  const nonceStart = derive('iv', 8)
-  const nonceOf = (message: Buffer) => Buffer.concat([nonceStart, message.subarray(0, 4)])
+  const noncePrefix = derive('iv', 8)
+  const buildNonce = (message: Buffer) => Buffer.concat([noncePrefix, message.subarray(0, 4)])
   let nextSeq = firstSeq
-  return async (question, signal, mayLeave) => {
+  return async (payload, signal, canSend) => {
     const seq = nextSeq++ >>> 0
-    const head = Buffer.alloc(4)
-    head.writeUInt32BE(seq)
-    const cipher = createCipheriv('aes-128-ccm', key, nonceOf(head), { authTagLength: TAG_BYTES })
-    const body = Buffer.concat([head, cipher.update(question), cipher.final(), cipher.getAuthTag()])
-    const reply = await post(endpoint, path, body, { 'Content-Type': 'application/octet-stream' }, signal, mayLeave)
+    const header = Buffer.alloc(4)
+    header.writeUInt32BE(seq)
+    const cipher = createCipheriv('aes-128-ccm', key, buildNonce(header), { authTagLength: TAG_BYTES })
+    const body = Buffer.concat([header, cipher.update(payload), cipher.final(), cipher.getAuthTag()])
+    const reply = await post(endpoint, path, body, { 'Content-Type': 'application/octet-stream' }, signal, canSend)
     if (!reply.ok) return requestFailure(reply.cause, reply.what, reply.connected)
     // An unencrypted reply is never accepted, even if it reports success.
-    const clear = envelopeSchema.safeParse(parseJson(reply.body.toString())).data
-    if (reply.status !== 200 || clear !== undefined) {
+    const plaintextReply = envelopeSchema.safeParse(parseJson(reply.body.toString())).data
+    if (reply.status !== 200 || plaintextReply !== undefined) {
       return requestFailure(
         'session-lost',
-        `the device returned error ${clear?.error_code ?? reply.status} for a request in an open session`,
+        `the device returned error ${plaintextReply?.error_code ?? reply.status} for a request in an open session`,
       )
     }
-    const text = decrypt(key, nonceOf(reply.body), reply.body.subarray(4))
+    const text = decrypt(key, buildNonce(reply.body), reply.body.subarray(4))
     if (text === undefined) return requestFailure('garbage', 'could not decrypt the response')
     const isOlder = ((reply.body.readUInt32BE() - seq) | 0) < 0
     return isOlder
@@ -244,11 +245,11 @@ function createRequestSender(
   }
 }
 
-function decrypt(key: Buffer, nonce: Buffer, sealed: Buffer): string | undefined {
+function decrypt(key: Buffer, nonce: Buffer, encrypted: Buffer): string | undefined {
   try {
     const decipher = createDecipheriv('aes-128-ccm', key, nonce, { authTagLength: TAG_BYTES })
-    decipher.setAuthTag(sealed.subarray(-TAG_BYTES))
-    return Buffer.concat([decipher.update(sealed.subarray(0, -TAG_BYTES)), decipher.final()]).toString()
+    decipher.setAuthTag(encrypted.subarray(-TAG_BYTES))
+    return Buffer.concat([decipher.update(encrypted.subarray(0, -TAG_BYTES)), decipher.final()]).toString()
   } catch {
     return undefined
   }

@@ -6,8 +6,8 @@ import { createECDH, createHmac, ECDH, hash, hkdfSync } from 'node:crypto'
  */
 
 const CURVE = 'prime256v1'
-const PRIME = 0xffffffff00000001000000000000000000000000ffffffffffffffffffffffffn
-const ORDER = 0xffffffff00000000ffffffffffffffffbce6faada7179e84f3b9cac2fc632551n
+const FIELD_PRIME = 0xffffffff00000001000000000000000000000000ffffffffffffffffffffffffn
+const CURVE_ORDER = 0xffffffff00000000ffffffffffffffffbce6faada7179e84f3b9cac2fc632551n
 const POINT_M = '02886e2f97ace46e55ba9dd7242579f2993b64e16ef3dcab95afd497333d8fa12f'
 const POINT_N = '03d8bbd6c639c62937b04d997f38c3770719c629d7014d49a24b4f98baa1292b49'
 
@@ -40,14 +40,14 @@ export function prove(input: ProverInput): Proof | undefined {
   if (points === undefined) return undefined
   const { m, n, ours, theirs, z, v } = points
   const identities = [input.idProver, input.idVerifier].map((id) => Buffer.from(id ?? ''))
-  const transcript = [input.context, ...identities, m, n, ours, theirs, z, v, encodeW0(scalar(input.w0))]
-  const main = hash('sha256', Buffer.concat(transcript.map(withLengthPrefix)), 'buffer')
-  const keys = Buffer.from(hkdfSync('sha256', main, '', 'ConfirmationKeys', 64))
+  const transcript = [input.context, ...identities, m, n, ours, theirs, z, v, encodeW0(toScalar(input.w0))]
+  const mainKey = hash('sha256', Buffer.concat(transcript.map(withLengthPrefix)), 'buffer')
+  const keys = Buffer.from(hkdfSync('sha256', mainKey, '', 'ConfirmationKeys', 64))
   return {
     share: ours,
     confirm: createHmac('sha256', keys.subarray(0, 32)).update(theirs).digest(),
     verifierConfirm: createHmac('sha256', keys.subarray(32)).update(ours).digest(),
-    sharedKey: Buffer.from(hkdfSync('sha256', main, '', 'SharedKey', 32)),
+    sharedKey: Buffer.from(hkdfSync('sha256', mainKey, '', 'SharedKey', 32)),
   }
 }
 
@@ -56,9 +56,9 @@ function computePoints({ w0, w1, x, verifierShare }: ProverInput) {
   const n = validatePoint(Buffer.from(POINT_N, 'hex'))
   try {
     const theirs = validatePoint(verifierShare)
-    const ours = add(ecdhFromSecret(scalar(x)).getPublicKey(), multiply(m, scalar(w0)))
-    const unmasked = add(theirs, negate(multiply(n, scalar(w0))))
-    return { m, n, ours, theirs, z: multiply(unmasked, scalar(x)), v: multiply(unmasked, scalar(w1)) }
+    const ours = add(ecdhFromSecret(toScalar(x)).getPublicKey(), multiply(m, toScalar(w0)))
+    const unmasked = add(theirs, negate(multiply(n, toScalar(w0))))
+    return { m, n, ours, theirs, z: multiply(unmasked, toScalar(x)), v: multiply(unmasked, toScalar(w1)) }
   } catch {
     return undefined
   }
@@ -82,13 +82,13 @@ function withLengthPrefix(part: Buffer): Buffer {
 
 const bytesToBigInt = (bytes: Buffer): bigint => BigInt(`0x${bytes.toString('hex')}`)
 const bigIntToBytes = (value: bigint): Buffer => Buffer.from(value.toString(16).padStart(64, '0'), 'hex')
-const scalar = (bytes: Buffer): bigint => bytesToBigInt(bytes) % ORDER
-const mod = (value: bigint): bigint => ((value % PRIME) + PRIME) % PRIME
-const xOf = (point: Buffer): bigint => bytesToBigInt(point.subarray(1, 33))
-const yOf = (point: Buffer): bigint => bytesToBigInt(point.subarray(33))
-const pointAt = (x: bigint, y: bigint): Buffer =>
+const toScalar = (bytes: Buffer): bigint => bytesToBigInt(bytes) % CURVE_ORDER
+const mod = (value: bigint): bigint => ((value % FIELD_PRIME) + FIELD_PRIME) % FIELD_PRIME
+const getX = (point: Buffer): bigint => bytesToBigInt(point.subarray(1, 33))
+const getY = (point: Buffer): bigint => bytesToBigInt(point.subarray(33))
+const encodePoint = (x: bigint, y: bigint): Buffer =>
   Buffer.concat([Buffer.of(4), bigIntToBytes(mod(x)), bigIntToBytes(mod(y))])
-const negate = (point: Buffer): Buffer => pointAt(xOf(point), -yOf(point))
+const negate = (point: Buffer): Buffer => encodePoint(getX(point), -getY(point))
 
 /** Returns the point in uncompressed form, and throws if it is not on the curve. */
 const validatePoint = (point: Buffer): Buffer =>
@@ -107,19 +107,19 @@ function ecdhFromSecret(secret: bigint): ECDH {
 function multiply(point: Buffer, k: bigint): Buffer {
   const even = validatePoint(Buffer.concat([Buffer.of(2), ecdhFromSecret(k).computeSecret(point)]))
   const odd = negate(even)
-  return xOf(add(even, point)) === bytesToBigInt(ecdhFromSecret(k + 1n).computeSecret(point)) ? even : odd
+  return getX(add(even, point)) === bytesToBigInt(ecdhFromSecret(k + 1n).computeSecret(point)) ? even : odd
 }
 
-function add(one: Buffer, other: Buffer): Buffer {
-  if (xOf(one) === xOf(other)) throw new RangeError('the points are equal or opposite')
-  const slope = mod((yOf(other) - yOf(one)) * invert(xOf(other) - xOf(one)))
-  const x = slope * slope - xOf(one) - xOf(other)
-  return pointAt(x, slope * (xOf(one) - x) - yOf(one))
+function add(a: Buffer, b: Buffer): Buffer {
+  if (getX(a) === getX(b)) throw new RangeError('the points are equal or opposite')
+  const slope = mod((getY(b) - getY(a)) * invert(getX(b) - getX(a)))
+  const x = slope * slope - getX(a) - getX(b)
+  return encodePoint(x, slope * (getX(a) - x) - getY(a))
 }
 
 /** Computes the modular inverse by Fermat's little theorem, which takes the same steps for every value. */
 function invert(value: bigint): bigint {
   let result = 1n
-  for (const bit of (PRIME - 2n).toString(2)) result = mod(result * result * (bit === '1' ? value : 1n))
+  for (const bit of (FIELD_PRIME - 2n).toString(2)) result = mod(result * result * (bit === '1' ? value : 1n))
   return result
 }

@@ -1,6 +1,6 @@
 import { hash } from 'node:crypto'
 import { describe, expect, test } from 'vitest'
-import { accountPasscode, defaultPasscode } from './passcode.ts'
+import { deriveAccountPasscode, deriveDefaultPasscode } from './passcode.ts'
 import { prove } from './spake2plus.ts'
 
 const hex = (text: string) => Buffer.from(text, 'hex')
@@ -63,10 +63,10 @@ describe('as python-kasa computes it at e708447', () => {
       '2f6f7d6b53ff987ea462a8810b7f084baee6583de356ad4fe24ad2c49ca63d69',
     ],
   ])('the passcode of a password stored as %j matches python-kasa', (storedAs, passcode) => {
-    expect(accountPasscode({ username: 'me@example.com', password: 'sécret' }, storedAs, mac)).toBe(passcode)
+    expect(deriveAccountPasscode({ username: 'me@example.com', password: 'sécret' }, storedAs, mac)).toBe(passcode)
   })
 
   test('the passcode of a device without an account matches python-kasa', () => {
-    expect(defaultPasscode(mac)).toBe('19CC511EF00702B10545602453DC5229C514CB80088161D709F279E145DB1D06')
+    expect(deriveDefaultPasscode(mac)).toBe('19CC511EF00702B10545602453DC5229C514CB80088161D709F279E145DB1D06')
   })
 })

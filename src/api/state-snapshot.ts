@@ -1,0 +1,102 @@
+import { z } from 'zod'
+import { SNAPSHOT_FORMAT_NAME, SNAPSHOT_FORMAT_VERSION, type StateSnapshot } from '../core/plan/snapshot.ts'
+import { fromStoredState, toStoredCollection } from '../core/state/stored-names.ts'
+import { DURABLE_COLLECTION_NAMES } from '../core/state/types.ts'
+import type { UpsPolicy } from '../core/state/ups-policy.ts'
+
+const timestampSchema = z.looseObject({ wallMs: z.number(), bootId: z.string(), monoMs: z.number() })
+const tableRowsSchema = z.record(z.string(), z.looseObject({})).default({})
+
+/**
+ * The numeric UPS settings, in milliseconds or percent. They are required unless no host is powered by a UPS, in which
+ * case they are not used.
+ */
+const UPS_NUMERIC_SETTINGS = [
+  'debounceMs',
+  'marginMs',
+  'guestDownMs',
+  'guestDeadlineMs',
+  'nodeDownMs',
+  'nodeDeadlineMs',
+  'haDeadlineMs',
+  'stableMs',
+  'returnChargePercent',
+  'firmwareWaitMs',
+  'bootPatienceMs',
+  'outletHoldMs',
+] as const satisfies readonly (keyof UpsPolicy)[]
+
+const upsPolicySchema = z
+  .looseObject({
+    units: z.array(z.looseObject({ name: z.string(), deadMs: z.number().nonnegative() })),
+    hosts: z.array(z.looseObject({ host: z.string(), units: z.array(z.string()) })),
+    stages: z.array(z.looseObject({ name: z.string(), hosts: z.array(z.string()) })),
+  })
+  .superRefine((policy, context) => {
+    for (const name of UPS_NUMERIC_SETTINGS) {
+      const amount = policy[name]
+      if (amount === undefined && policy.hosts.length === 0) continue
+      if (typeof amount === 'number' && amount >= 0) continue
+      context.addIssue({ code: 'custom', path: [name], message: 'expected a non-negative number' })
+    }
+  })
+
+/**
+ * The schema of an exported state snapshot. It checks the overall structure and every number used to compute times, but
+ * trusts the rows because the program wrote them. Omitted collections default to empty.
+ */
+const stateSnapshotSchema = z.looseObject({
+  format: z.literal(SNAPSHOT_FORMAT_NAME),
+  version: z.literal(SNAPSHOT_FORMAT_VERSION),
+  at: timestampSchema,
+  state: z.looseObject({
+    policy: z.looseObject({
+      mode: z.enum(['dry-run', 'act']),
+      intervalMs: z.number().positive(),
+      failureThreshold: z.int().positive(),
+      deviceCheckMs: z.number().positive(),
+      ups: upsPolicySchema.optional(),
+      hosts: z.array(
+        z.looseObject({
+          name: z.string(),
+          levels: z.array(z.array(z.looseObject({}))),
+          channels: z.array(z.looseObject({})),
+        }),
+      ),
+      references: z.array(z.looseObject({})),
+      devices: z.array(z.looseObject({ name: z.string(), outlets: z.array(z.looseObject({})) })),
+    }),
+    ...Object.fromEntries(DURABLE_COLLECTION_NAMES.map((name) => [toStoredCollection(name), tableRowsSchema])),
+    hostsNow: tableRowsSchema,
+    devicesNow: tableRowsSchema,
+    roundNow: z.looseObject({
+      now: z.looseObject({
+        round: z.number(),
+        at: timestampSchema,
+        startedAt: timestampSchema,
+        graceFrom: timestampSchema,
+        lastTickAt: timestampSchema,
+      }),
+    }),
+    feeds: tableRowsSchema,
+    upsNow: tableRowsSchema,
+    powerSites: tableRowsSchema,
+  }),
+})
+
+/** Validates parsed JSON as an exported state snapshot. On failure it returns messages that name the invalid fields. */
+export function parseStateSnapshot(
+  json: unknown,
+):
+  | { readonly ok: true; readonly snapshot: StateSnapshot }
+  | { readonly ok: false; readonly sentences: readonly string[] } {
+  const parsed = stateSnapshotSchema.safeParse(json)
+  if (parsed.success) {
+    const situation = { ...parsed.data, state: fromStoredState(parsed.data.state) }
+    return { ok: true, snapshot: situation as unknown as StateSnapshot }
+  }
+  const messages = parsed.error.issues
+    .slice(0, 10)
+    .map(({ path, message }) => `${path.join('.') || 'top level'}: ${message}`)
+  return { ok: false, sentences: messages }
+}

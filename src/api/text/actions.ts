@@ -1,0 +1,69 @@
+import type { Outlet } from '../power.ts'
+import type { Host } from '../status.ts'
+import { formatDurationText } from './format.ts'
+import { formatOutletName, formatWatts } from './power.ts'
+
+/** The power action that a user is asked to confirm. */
+
+type SwitchGoal = 'on' | 'off' | 'cycle' | 'verify'
+type SwitchDurations = { readonly untilMs?: number | 'release'; readonly holdMs?: number }
+
+/** Describes the outlets that will be switched and the host that they power. */
+export function describeSwitchedOutlets(
+  allOutlets: readonly Outlet[],
+  host: Host | undefined,
+  goal: SwitchGoal,
+): string[] {
+  const outlets = allOutlets.filter(({ level }) => (level ?? 0) === 0 || allOutlets.length === 1)
+  const lines = outlets.map(
+    (outlet) =>
+      `Outlet ${formatOutletName(outlet)}${outletLabelSuffix(outlet)} is ${[outlet.state, formatWatts(outlet.watts)].filter((part) => part !== '').join(', ')}.`,
+  )
+  if (host === undefined) return lines
+  if (outlets.length === 0) return [`${host.name} (${host.address}) is ${host.verdict}, and has no outlet.`]
+  return [...lines, ...describePoweredHost(host, goal)]
+}
+
+/** Describes one host that is powered by the outlets that will be switched. */
+export function describePoweredHost({ name, address, verdict }: Host, goal: SwitchGoal): string[] {
+  const hostLine = `It powers ${name} (${address}), which is ${verdict}.`
+  if (goal === 'on' || verdict !== 'up') return [hostLine]
+  return [hostLine, `${name} is responding: everything that runs on it will lose power.`]
+}
+
+function outletLabelSuffix({ label, alias }: Outlet): string {
+  const name = label ?? alias
+  return name === undefined ? '' : ` (${name})`
+}
+
+/**
+ * Describes what will happen to the outlet. `release` explains how the user ends a power-off that has no time limit.
+ */
+export function describeSwitchAction(
+  goal: SwitchGoal,
+  { untilMs, holdMs }: SwitchDurations,
+  releaseHint: string,
+): string {
+  switch (goal) {
+    case 'on':
+      return 'Power will be turned on.'
+    case 'off':
+      return untilMs === 'release' || untilMs === undefined
+        ? `Power will be turned off and stay off until ${releaseHint}.`
+        : `Power will be turned off, then back on after ${formatDurationText(untilMs)}.`
+    case 'cycle':
+      return `Power will be turned off, kept off for ${holdMs === undefined ? 'the configured time' : formatDurationText(holdMs)}, and turned on again.`
+    case 'verify':
+      return 'Power will be turned off briefly, then back on. The test passes if the host stops responding and then comes back.'
+  }
+}
+
+export function formatDisarmWarning(node: string, permanent: boolean): string {
+  const warning = `If HA is in use, it will be disarmed for the whole cluster that ${node} belongs to. Until HA is re-armed, guests will not be recovered if a node fails.`
+  if (!permanent) return warning
+  return `${warning} In addition, watchdog-mux on ${node} will be stopped and masked: that node cannot run HA services until it is re-armed.`
+}
+
+export function formatForcedShutdownWarning(ups: string): string {
+  return `Everything on UPS ${ups} will be shut down now, even on mains power, by the watchdog and by every upsmon that monitors the UPS. The primary upsmon may then cut the power. The forced shutdown flag stays set until upsd is restarted.`
+}

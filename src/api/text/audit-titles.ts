@@ -1,0 +1,51 @@
+import type { AuditCode } from '../../core/audit/codes.ts'
+
+const AUDIT_TITLES: Readonly<Record<AuditCode, string>> = {
+  'fence-near': 'A node is about to reset itself',
+  'stale-marker': 'watchdog-mux exited while it was in use',
+  'device-unfed': 'A watchdog device is running but is not being fed',
+  'time-bomb': 'A stalled watchdog-mux would reset the node',
+  'self-fence-active': 'Nodes reset themselves if they lose quorum',
+  softdog: 'The node watchdog is only a software timer',
+  nowayout: 'The node watchdog cannot be stopped',
+  'mux-missing': 'watchdog-mux is not running',
+  'watchdog-unseen': 'A node’s watchdog could not be checked',
+  'guest-watchdog-unfed': 'A VM’s watchdog is not in use',
+  'guest-watchdog-unseen': 'A VM’s watchdog could not be checked',
+  'ha-unrecoverable': 'HA would be unable to restart a guest',
+  'ha-recovery-uncertain': 'HA may fail to restart a guest',
+  'ha-disarmed': 'HA is disarmed',
+  'rearm-overdue': 'HA should have been re-armed by now',
+  'quorum-lost': 'The cluster has no quorum',
+  'next-loss-fences': 'One more failure would reset the remaining nodes',
+  'next-loss-costs-quorum': 'One more failure would cause a loss of quorum',
+  'votes-missing': 'Quorum votes are missing',
+  'ups-phase-fences': 'The power failure plan would cause running nodes to reset',
+  'not-seen': 'The cluster could not be queried',
+  'runs-on-cluster': 'The watchdog runs on the cluster that it monitors',
+  'power-device-on-cluster': 'A power device depends on the cluster',
+  'name-server-on-cluster': 'The name server runs on the cluster',
+  'gateway-on-cluster': 'The gateway runs on the cluster',
+  'channel-on-cluster': 'A notification channel runs on the cluster',
+  'all-channels-on-cluster': 'Every notification channel runs on the cluster',
+  'no-channel': 'Alerts are not sent anywhere',
+  'one-channel': 'Notifications have no fallback',
+  'nobody-outside': 'The watchdog is not monitored externally',
+  'no-drill': 'Notifications have not been tested recently',
+  'drill-failed': 'The last notification drill failed',
+  'no-endpoint': 'The cluster has no API endpoint',
+  'one-endpoint': 'The cluster is queried through only one node',
+  'node-without-endpoint': 'A node is not queried directly',
+  'certificate-unchecked': 'A certificate is not verified',
+  'token-lacks': 'The API token lacks privileges',
+  'token-too-strong': 'The API token has more privileges than it needs',
+  'fping-missing': 'fping is not installed',
+  'state-on-tmpfs': 'The watchdog’s state would not survive a reboot',
+  'image-unpinned': 'The container image is not pinned',
+  'api-open': 'The API can be read without a login',
+}
+
+/** Returns the heading of an audit finding. */
+export function getAuditTitle(code: string): string {
+  return AUDIT_TITLES[code as AuditCode] ?? code
+}

@@ -1,0 +1,24 @@
+import type { AuditFinding } from '../audit.ts'
+
+export function formatFindingCounts(findings: readonly AuditFinding[]): string {
+  const counts = (['critical', 'warning', 'info'] as const).flatMap((severity) => {
+    const count = findings.filter((finding) => finding.severity === severity).length
+    return count === 0 ? [] : [`${count} ${severity === 'warning' && count > 1 ? 'warnings' : severity}`]
+  })
+  return counts.length === 0 ? 'no findings' : counts.join(', ')
+}
+
+const SEVERITY_RANK: Readonly<Record<AuditFinding['severity'], number>> = { critical: 0, warning: 1, info: 2 }
+
+/**
+ * Groups findings that are the same on several nodes, so that each is explained once. The most severe group comes
+ * first.
+ */
+export function groupFindings(findings: readonly AuditFinding[]): AuditFinding[][] {
+  const ordered = findings.toSorted((a, b) => SEVERITY_RANK[a.severity] - SEVERITY_RANK[b.severity])
+  return [...Map.groupBy(ordered, ({ severity, code, why }) => [severity, code, why].join('\n')).values()]
+}
+
+export function formatFindingLocation({ cluster, node }: AuditFinding): string {
+  return node === undefined ? (cluster ?? '') : `${cluster}/${node}`
+}

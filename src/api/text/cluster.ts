@@ -1,0 +1,111 @@
+import { sanitizeLine } from '../../core/escape.ts'
+import type { Cluster, GuestCountSummary, HaStatusResponse, Quorum } from '../cluster.ts'
+import { formatCount } from './format.ts'
+import { describeUnrecoverableGuests } from './what-if.ts'
+
+/**
+ * Highlights part of a sentence. The command line prints it in the given colour, and the web page derives a status
+ * level from the colour.
+ */
+export type Colorizer = (colour: 'green' | 'yellow' | 'red', text: string) => string
+
+/** Describes the state of a cluster, such as `has quorum: 3 of 3 votes, 2 needed; survives 1 more failure`. */
+export function describeClusterState({ trusted, viewsAgree, nodes, quorum }: Cluster, colorize: Colorizer): string {
+  const failureLabel = nodes.some(({ standing }) => standing === 'no-quorum') ? 'has NO QUORUM' : 'is NOT RESPONDING'
+  const standing = trusted ? colorize('green', 'has quorum') : colorize('red', failureLabel)
+  const singleNodeNote =
+    trusted && viewsAgree === null && nodes.length > 1 ? ' according to the only node that responds' : ''
+  const votes = quorum === undefined ? '' : `: ${describeQuorum(quorum, colorize)}`
+  return `${standing}${singleNodeNote}${votes}`
+}
+
+/**
+ * Describes the quorum votes of a cluster and how many node failures it can survive, such as `3 of 3 votes, 2 needed;
+ * survives 1 more failure`.
+ */
+export function describeQuorum(quorum: Quorum, colorize: Colorizer): string {
+  const { votesPresent, votesExpected, votesNeeded, survivesFailures, qdevice, qdeviceVotes } = quorum
+  const qdeviceNote = qdevice === 'connected' ? ` (${qdeviceVotes} from the QDevice)` : ''
+  const votes = `${votesPresent} of ${formatCount(votesExpected, 'vote')}${qdeviceNote}, ${votesNeeded} needed`
+  const margin =
+    survivesFailures === 0
+      ? colorize('red', 'CANNOT survive another failure')
+      : colorize(
+          votesPresent < votesExpected ? 'yellow' : 'green',
+          `survives ${formatCount(survivesFailures, 'more failure')}`,
+        )
+  const caveat = describeUnrecoverableGuests(quorum)
+  if (caveat === undefined) return `${votes}; ${margin}`
+  return `${votes}; ${margin}, ${survivesFailures === 0 ? 'and' : 'but'} ${colorize('yellow', caveat)}`
+}
+
+export function describeQdeviceFailure(
+  { qdevice, qdeviceVotes, qdeviceWords: qdeviceDetail }: Quorum,
+  colorize: Colorizer,
+): string {
+  const detail = qdeviceDetail === undefined ? '' : ` (${sanitizeLine(qdeviceDetail)})`
+  return `${colorize('red', qdevice.toUpperCase())}, ${formatCount(qdeviceVotes, 'vote')} missing${detail}`
+}
+
+export function isHaUnused({ armed, services }: HaStatusResponse): boolean {
+  return services.length === 0 && (armed === 'standby' || armed === 'unknown')
+}
+
+/**
+ * Describes the HA state of a cluster. Failed services are omitted if the list of problems already shows them. Older
+ * watchdog versions do not send that list.
+ */
+export function describeHa(
+  { armed, master, services }: HaStatusResponse,
+  problemsListed: boolean,
+  colorize: Colorizer,
+): string {
+  const isListedAsProblem = (state: string) => problemsListed && (state === 'error' || state === 'fence')
+  const unexpectedServices = services.filter(
+    ({ state, requested }) => state !== (requested ?? 'started') && !isListedAsProblem(state),
+  )
+  const state =
+    armed === 'unknown' ? [] : [armed === 'disarmed' || armed === 'disarming' ? colorize('yellow', armed) : armed]
+  const masterLabel = master === undefined ? [] : [`master ${sanitizeLine(master)}`]
+  const serviceCount = services.length === 0 ? 'no services' : `${formatCount(services.length, 'service')}`
+  const warnings = unexpectedServices.map(({ sid, node, state: actualState, requested }) => {
+    return colorize(
+      'yellow',
+      sanitizeLine(`${sid} on ${node} is ${actualState}${requested === undefined ? '' : `, should be ${requested}`}`),
+    )
+  })
+  return [[...state, ...masterLabel, serviceCount].join(', '), ...warnings].join('; ')
+}
+
+export function describeCeph({ health }: NonNullable<Cluster['ceph']>, colorize: Colorizer): string {
+  return colorize(health === 'HEALTH_OK' ? 'green' : health === 'HEALTH_WARN' ? 'yellow' : 'red', sanitizeLine(health))
+}
+
+/**
+ * Summarizes the guests, such as `4 running, 1 stopped, 1 template`. Guests that are down are reported in the list of
+ * problems.
+ */
+export function formatGuestCounts(guests: GuestCountSummary, colorize: Colorizer): string {
+  const { running, frozen, stopped, unknown, templates, locked, notBackedUp } = guests
+  const counts = [
+    `${running} running`,
+    ...(frozen === undefined ? [] : [colorize('yellow', `${frozen} paused or frozen`)]),
+    ...(stopped === 0 ? [] : [`${stopped} stopped`]),
+    ...(unknown === 0 ? [] : [colorize('yellow', `${unknown} unknown`)]),
+    ...(templates === 0 ? [] : [formatCount(templates, 'template')]),
+  ]
+  return [
+    counts.join(', '),
+    ...(locked.length === 0 ? [] : [`locked: ${abbreviateIds(locked)}`]),
+    ...(notBackedUp === undefined || notBackedUp === 0
+      ? []
+      : [colorize('yellow', `${notBackedUp} without an enabled backup job`)]),
+  ].join('; ')
+}
+
+const MAX_LISTED_IDS = 8
+
+function abbreviateIds(ids: readonly string[]): string {
+  const visibleIds = ids.slice(0, MAX_LISTED_IDS).map(sanitizeLine).join(', ')
+  return ids.length > MAX_LISTED_IDS ? `${visibleIds} and ${ids.length - MAX_LISTED_IDS} more` : visibleIds
+}

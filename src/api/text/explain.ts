@@ -1,0 +1,65 @@
+import type { HostReport } from '../status.ts'
+import { formatCount, formatDurationText, formatTimeUntil } from './format.ts'
+import { formatOutletName, formatOutletNotes, formatWatts } from './power.ts'
+import { describeRecoveryProof } from './recovery-proof.ts'
+
+export const PROBE_RESULT_LABELS = { life: 'ok', silence: 'no reply', 'probe-broken': 'probe broken' } as const
+
+/**
+ * The guards (safety checks) that always block a power cycle of a host that is responding. They are not shown for a
+ * healthy host, because they add no information.
+ */
+const HEALTHY_HOST_GUARDS = new Set(['host-alive', 'peers-see-it', 'evidence-missing'])
+
+export function describeFailedRounds({ failures, failureThreshold, lastLife }: HostReport['host']): string[] {
+  if (failures === 0 && lastLife !== undefined) return []
+  const lastSeenText =
+    lastLife === undefined ? 'no sign of life seen yet' : `last sign of life ${formatDurationText(lastLife.agoMs)} ago`
+  if (failures === 0) return [lastSeenText]
+  return [`${lastSeenText}; no reply for ${formatCount(failures, 'check')} (down after ${failureThreshold})`]
+}
+
+/** Describes the outlets, power cycles and lockout of a host. `separator` separates the facts about one outlet. */
+export function describeHostPower({ host }: HostReport, separator = '  '): string[] {
+  if (host.watchedOnly) return ['This host has no power device, so it is only monitored.']
+  const lines = host.outlets.map((outlet) => {
+    const level = (outlet.level ?? 0) === 0 ? '' : `(fallback ${outlet.level})`
+    const parts = [formatOutletName(outlet), outlet.state, formatWatts(outlet.watts), level, formatOutletNotes(outlet)]
+    return parts.filter((part) => part !== '').join(separator)
+  })
+  lines.push(...describeCycles(host))
+  if (host.lockout !== undefined)
+    lines.push(`locked out for ${formatDurationText(host.lockout.since.agoMs)}: ${host.lockout.sentence}`)
+  if (host.bootGraceUntil !== undefined)
+    lines.push(`boot grace period ends ${formatTimeUntil(host.bootGraceUntil.inMs)}`)
+  const { suspect, verified, verifying, proven = [] } = host.mapping
+  const isProven = verified !== undefined || host.outlets.every((outlet) => proven.includes(formatOutletName(outlet)))
+  if (suspect !== undefined) lines.push(`the outlet mapping may be wrong: ${suspect.sentence}`)
+  else if (verifying !== undefined) lines.push('a supervised power cycle is waiting for the host to respond')
+  else if (!isProven)
+    lines.push(`the outlet mapping of ${host.name} is not verified; test it with \`outlets verify ${host.name}\``)
+  if (host.recoveryProof !== undefined) lines.push(`recovery ${describeRecoveryProof(host.recoveryProof)}`)
+  return lines
+}
+
+function describeCycles({ outage, maxCycles, cyclesInDay }: HostReport['host']): string[] {
+  const dailyCountSuffix = cyclesInDay === 0 ? '' : `, ${cyclesInDay} in 24 hours`
+  if (outage !== undefined) {
+    const since = `started ${formatDurationText(outage.started.agoMs)} ago`
+    return [`${outage.cycles} of ${maxCycles} power cycles in this outage (${since})${dailyCountSuffix}`]
+  }
+  return cyclesInDay === 0 ? [] : [`power-cycled ${cyclesInDay === 1 ? 'once' : `${cyclesInDay} times`} in 24 hours`]
+}
+
+export function isHostHealthy({ verdict, failures }: HostReport['host']): boolean {
+  return verdict === 'up' && failures === 0
+}
+
+/**
+ * Returns the guards that block a power cycle. Unless `all` is set, it omits those that apply to every healthy host.
+ */
+export function listBlockingGuards({ host, guards }: HostReport, includeAll = false): HostReport['guards'] {
+  return guards.filter(
+    ({ code, holds }) => holds && (includeAll || !isHostHealthy(host) || !HEALTHY_HOST_GUARDS.has(code)),
+  )
+}

@@ -1,0 +1,37 @@
+import { formatList } from '../../core/format.ts'
+import type { InstancePair } from '../pair.ts'
+import { formatCount, formatDurationText } from './format.ts'
+
+/** Returns one line for each instance, starting with the leader. */
+export function describeInstances({
+  name,
+  leader,
+  instances,
+}: InstancePair): { isHealthy: boolean; sentence: string }[] {
+  const { version } = instances.find((instance) => instance.name === name) ?? {}
+  const leaderLabel = leader?.since === undefined ? 'leader' : `leader for ${formatDurationText(leader.since.agoMs)}`
+  return instances
+    .toSorted((a, b) => Number(b.role === 'leader') - Number(a.role === 'leader'))
+    .map((instance) => {
+      const { role, hostsUp, problems, differences, heard } = instance
+      const title = instance.name === name ? `${name} (this one)` : instance.name
+      if (role === 'not-responding' || role === 'unknown') {
+        return {
+          isHealthy: false,
+          sentence: `${title}: ${role.replace('-', ' ')}, last seen ${formatDurationText(heard.agoMs)} ago`,
+        }
+      }
+      const warnings = [
+        ...(problems.length === 0 ? [] : [abbreviateList(problems)]),
+        ...(instance.version === version ? [] : [`version ${instance.version}`]),
+        ...(differences.length === 0 ? [] : [`configuration differs in ${abbreviateList(differences)}`]),
+      ]
+      const hostsUpText = hostsUp === undefined ? 'no recent report' : `sees ${formatCount(hostsUp, 'host')} up`
+      const sentence = `${title}: ${[role === 'leader' ? leaderLabel : role, hostsUpText, ...warnings].join(', ')}`
+      return { isHealthy: warnings.length === 0 && role !== 'detached', sentence }
+    })
+}
+
+function abbreviateList(items: readonly string[]): string {
+  return formatList(items.length > 3 ? [...items.slice(0, 2), `${items.length - 2} more`] : items)
+}

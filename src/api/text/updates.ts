@@ -1,0 +1,159 @@
+import { formatCount, formatList } from '../../core/format.ts'
+import type { Tone as PageTone } from '../page.ts'
+import type { HostUpdateResponse, UpdatePlan, UpdateRunResponse, UpdatesResponse } from '../updates.ts'
+import { formatDurationText } from './format.ts'
+
+type Tone = Exclude<PageTone, 'info'>
+
+export const UPDATES_NOT_CONFIGURED_MESSAGE = 'Host updates are not configured: add `updates: {}` to the configuration.'
+
+export const RUN_STATE_TONES: Record<UpdateRunResponse['state'], Tone> = {
+  running: 'ok',
+  waiting: 'unknown',
+  paused: 'warning',
+  stopped: 'critical',
+  aborting: 'warning',
+  aborted: 'warning',
+  finished: 'ok',
+}
+
+export function describeUpdateSchedule({
+  automatic,
+  windows,
+  opens,
+}: NonNullable<UpdatesResponse['schedule']>): string {
+  const startMode = automatic ? 'Updates start automatically' : 'Updates are started manually'
+  if (windows.length === 0) return `${startMode}.`
+  const windowText =
+    opens === undefined ? 'A window is open now.' : `The next window opens in ${formatEstimate(opens.inMs)}.`
+  return `${startMode}, and run ${formatList(windows)}. ${windowText}`
+}
+
+/** Formats an estimated duration, rounded to whole minutes. */
+export function formatEstimate(ms: number): string {
+  return formatDurationText(Math.max(1, Math.round(ms / 60_000)) * 60_000)
+}
+
+export function isHostUpdateDone({ step, result }: Pick<HostUpdateResponse, 'step' | 'result'>): boolean {
+  return step === 'finished' && (result === 'updated' || result === 'up-to-date')
+}
+
+export function isTestRun({ kind = 'update' }: UpdateRunResponse): boolean {
+  return kind !== 'update'
+}
+
+export function formatRunTitle({ kind, securityOnly }: UpdateRunResponse): string {
+  if (kind === 'recovery-test') return 'Recovery test'
+  if (kind === 'load-test') return 'Load test'
+  return securityOnly ? 'Security update' : 'Update'
+}
+
+/** Describes the progress of a rolling update: how many hosts are done, and the estimated time left. */
+export function formatRunProgress(run: UpdateRunResponse): string {
+  const { hosts, leftMs } = run
+  const remainingText = leftMs === undefined ? '' : `, about ${formatEstimate(leftMs)} left`
+  if (isTestRun(run)) return `${hosts[0]?.host}${remainingText}`
+  return `${hosts.filter(isHostUpdateDone).length} of ${formatCount(hosts.length, 'host')} done${remainingText}`
+}
+
+export function isBeingUpdated({ step }: HostUpdateResponse, { ended }: UpdateRunResponse): boolean {
+  return ended === undefined && step !== 'pending' && step !== 'finished'
+}
+
+/** Returns the current step of a host while a rolling update is running, and the host's result afterwards. */
+export function describeHostUpdateState(
+  host: HostUpdateResponse,
+  run: UpdateRunResponse,
+): { readonly text: string; readonly tone: Tone } {
+  const { step, result } = host
+  if (run.ended === undefined && step !== 'finished') {
+    const tone = step === 'pending' ? 'unknown' : run.state === 'stopped' ? 'critical' : 'warning'
+    return { text: host.test?.stage ?? (step === 'draining' ? 'moving guests' : step.replaceAll('-', ' ')), tone }
+  }
+  if (isTestRun(run)) {
+    const passed = host.test?.passed
+    if (passed === undefined) return { text: 'not tested', tone: 'unknown' }
+    return passed ? { text: 'passed', tone: 'ok' } : { text: 'did not pass', tone: 'critical' }
+  }
+  const tones = { updated: 'ok', 'up-to-date': 'ok', incomplete: 'critical', 'not-updated': 'unknown' } as const
+  return { text: result.replaceAll('-', ' '), tone: tones[result] }
+}
+
+export function formatHostUpdateDetails({ packages = 0, rebootReasons, guests }: HostUpdateResponse): string {
+  const movedGuestCount = guests.filter(({ step }) => step === 'away' || step === 'left').length
+  return [
+    ...describeHostUpdateWork(packages, rebootReasons),
+    ...(movedGuestCount > 0 ? [`${formatCount(movedGuestCount, 'guest')} away`] : []),
+  ].join(', ')
+}
+
+function describeHostUpdateWork(packages: number, rebootReasons: readonly string[]): string[] {
+  return [
+    ...(packages > 0 ? [formatCount(packages, 'package')] : []),
+    ...(rebootReasons.length > 0 ? [`reboot (${formatList(rebootReasons)})`] : []),
+  ]
+}
+
+export function describeChangesToUndo({ leftovers }: UpdateRunResponse): string[] {
+  return leftovers.length === 0 ? [] : [`Changes still to be reverted: ${leftovers.join('; ')}.`]
+}
+
+export function describeUpdateStart(hosts: string): string {
+  return `${hosts} will be updated, one host at a time. Guests may be migrated or shut down, and hosts rebooted.`
+}
+
+export function describeUpdateAbort(force: boolean): string {
+  return force
+    ? 'The update will end immediately without cleaning up. You must deal with HA maintenance, moved guests and any running upgrade yourself.'
+    : 'The current host will be put back into service, and no more hosts will be updated. Installed packages are not rolled back.'
+}
+
+export function countUpdateBlockers({ objections, hosts }: UpdatePlan): number {
+  return hosts.reduce((sum, host) => sum + host.objections.length, objections.length)
+}
+
+export function summarizeUpdatePlan(plan: UpdatePlan): { readonly tone: Tone; readonly sentence: string } {
+  const { hosts, startsInMs, takesMs, securityOnly } = plan
+  const blockerCount = countUpdateBlockers(plan)
+  if (blockerCount > 0)
+    return {
+      tone: 'critical',
+      sentence: `${formatCount(blockerCount, 'problem is', 'problems are')} blocking the update.`,
+    }
+  const dueHostCount = hosts.filter(({ steps }) => steps.length > 0).length
+  if (dueHostCount === 0) return { tone: 'ok', sentence: `No ${securityOnly ? 'security ' : ''}updates are due.` }
+  const startText = startsInMs > 0 ? `when the window opens in ${formatEstimate(startsInMs)}` : 'immediately'
+  const subject = `${securityOnly ? 'A security' : 'An'} update of ${formatCount(dueHostCount, 'host')}`
+  return {
+    tone: 'ok',
+    sentence: `${subject} would start ${startText} and take about ${formatEstimate(takesMs)}. No problems were found.`,
+  }
+}
+
+type PlannedHost = UpdatePlan['hosts'][number]
+
+/** Summarizes the plan for one host: its packages, the reasons for a reboot, and the estimated time. */
+export function describePlannedHost({
+  host,
+  canary,
+  runsWatchdog,
+  packages,
+  rebootReasons,
+  takesMs,
+}: PlannedHost): string {
+  const name = `${host}${runsWatchdog ? ' (runs the watchdog)' : canary ? ' (updated first)' : ''}`
+  if (packages === undefined) return `${name}: could not be checked`
+  const work = describeHostUpdateWork(packages.length, rebootReasons)
+  if (work.length === 0) return `${name}: up to date`
+  return `${name}: ${work.join(', ')}${rebootReasons.length === 0 ? ', no reboot' : ''}${takesMs > 0 ? `, about ${formatEstimate(takesMs)}` : ''}`
+}
+
+/**
+ * Describes what the update does with each guest of a host. Guests that a blocking problem already mentions are
+ * skipped.
+ */
+export function describePlannedGuests({ guests, objections }: PlannedHost): string[] {
+  return guests
+    .map(({ sentence }) => sentence)
+    .filter((description) => !objections.some(({ sentence }) => sentence.includes(description)))
+}

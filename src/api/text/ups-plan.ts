@@ -1,0 +1,75 @@
+import { sanitizeLine } from '../../core/escape.ts'
+import { formatDurationText, formatList } from '../../core/format.ts'
+import type { Forecast, ForecastCluster, ForecastTimelineEntry } from '../../core/plan/ups/types.ts'
+import type { StagePolicy } from '../../core/state/ups-policy.ts'
+
+export const FORECAST_TRUNCATED_MESSAGE = 'The forecast stops after one day, with the power failure still in progress.'
+
+export function formatForecastTitle(forecast: Forecast): string {
+  const title = forecast.isLive ? 'Forecast for the current power failure' : 'If mains failed now'
+  const dryRunSuffix = forecast.mode === 'dry-run' ? ' (dry-run: this would only be reported)' : ''
+  return `${title}${dryRunSuffix}`
+}
+
+/** Describes a stage, such as `Stage first, after 5 min or below 50 % charge: pve2 and pve3 shut down.` */
+export function describeShutdownStage(stage: StagePolicy): string {
+  const { name, afterMs, chargeBelowPercent, runtimeBelowMs } = stage
+  const conditions = [
+    ...(afterMs === undefined ? [] : [`after ${formatDurationText(afterMs)}`]),
+    ...(chargeBelowPercent === undefined ? [] : [`below ${chargeBelowPercent} % charge`]),
+    ...(runtimeBelowMs === undefined ? [] : [`with less than ${formatDurationText(runtimeBelowMs)} left`]),
+  ]
+  return `Stage ${name}, ${conditions.join(' or ') || 'as late as the battery allows'}: ${describeStageShutdowns(stage)}.`
+}
+
+export function describeStageShutdowns({ shedTags, hosts }: StagePolicy): string {
+  const guests = shedTags.length === 0 ? [] : [`guests tagged ${formatList(shedTags)}`]
+  const targets = [...guests, ...(hosts.length > MAX_LISTED_HOSTS ? [`${hosts.length} hosts`] : hosts)]
+  return `${formatList(targets) || 'nothing'} ${guests.length === 0 && hosts.length <= 1 ? 'shuts' : 'shut'} down`
+}
+
+const MAX_LISTED_HOSTS = 8
+
+const HA_DESCRIPTIONS: Record<Exclude<ForecastCluster['ha'], 'nothing-managed'>, string> = {
+  disarm: 'HA is disarmed before the first node shuts down, and armed again afterwards',
+  ignore:
+    'HA resources are set to ignored before the first node shuts down, and restored afterwards; the node watchdogs stay active for another ten minutes',
+  none: 'HA stays armed',
+}
+
+/**
+ * Describes after which shutdown stage the cluster loses quorum, and how HA is handled. The result is empty if neither
+ * applies.
+ */
+export function describeClusterForecast({ ha, why, stages }: ForecastCluster): string[] {
+  const quorumLossStage = stages.find(({ leftVotes, neededVotes }) => leftVotes > 0 && leftVotes < neededVotes)
+  const lines: string[] = []
+  if (quorumLossStage !== undefined) {
+    const votes = `${quorumLossStage.leftVotes} of ${quorumLossStage.neededVotes} required votes left`
+    lines.push(`Quorum is lost after stage ${quorumLossStage.stage} (${formatList(quorumLossStage.hosts)}): ${votes}.`)
+  }
+  if (ha !== 'nothing-managed')
+    lines.push(`${HA_DESCRIPTIONS[ha]}${why === undefined ? '' : `: ${sanitizeLine(why)}`}.`)
+  return lines
+}
+
+/**
+ * The events that the forecast's timeline omits, because a table or a neighbouring line already covers them. `--json`
+ * includes them.
+ */
+export const ROUTINE_EVENT_CODES: ReadonlySet<ForecastTimelineEntry['code']> = new Set([
+  'power-outage-begun',
+  'power-guest-stopped',
+  'power-stage-finished',
+  'power-mains-back',
+  'power-node-starting',
+])
+
+/** Formats the time since mains failed like a stopwatch, such as `5:00` or `1:02:30`. */
+export function formatElapsed(ms: number): string {
+  const seconds = Math.round(ms / 1_000)
+  const pad = (value: number) => String(value).padStart(2, '0')
+  const hours = Math.floor(seconds / 3_600)
+  const minutes = Math.floor(seconds / 60) % 60
+  return `${hours > 0 ? `${hours}:${pad(minutes)}` : minutes}:${pad(seconds % 60)}`
+}

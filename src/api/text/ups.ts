@@ -1,0 +1,44 @@
+import type { UpsOutage, UpsUnit } from '../ups.ts'
+import { formatClockTime, formatLocalTime, formatTimeUntil } from './format.ts'
+
+type UpsUnitReading = Omit<UpsUnit, 'since'>
+
+export const NO_UPS_MESSAGE = 'No UPS is configured. See docs/power-management-setup.md.'
+
+/** Returns the NUT status flags. A lone `OL` is omitted, because the supply is already shown as `mains`. */
+export function formatUpsFlags({ heard, status }: UpsUnitReading): string {
+  if (!heard) return 'no data'
+  const flags = status.join(' ')
+  return flags === 'OL' ? '' : flags
+}
+
+export function formatUpsLoad({ loadPercent, watts }: UpsUnitReading): string {
+  const parts = [
+    ...(loadPercent === undefined ? [] : [`${Math.round(loadPercent)} %`]),
+    ...(watts === undefined ? [] : [`${Math.round(watts)} W`]),
+  ]
+  return parts.join(', ')
+}
+
+export function formatUpsCharge({ chargePercent }: UpsUnitReading): string {
+  return chargePercent === undefined ? '' : `${Math.round(chargePercent)} %`
+}
+
+export function describePowerOutage({ stage, started, dryRun }: UpsOutage): string {
+  const state = stage === 'returning' ? 'mains is back, hosts are starting' : 'on battery'
+  return `Power failure since ${formatLocalTime(started)}: ${state}${dryRun ? ' (dry-run: nothing is shut down)' : ''}`
+}
+
+export function describeStageProgress({
+  name,
+  begun,
+  finished,
+  why,
+  waits,
+  postponedTo,
+}: UpsOutage['stages'][number]): string {
+  if (postponedTo !== undefined)
+    return `${name}: postponed to ${formatClockTime(postponedTo.at)}, ${formatTimeUntil(postponedTo.inMs)}`
+  const progress = finished !== undefined ? 'finished' : begun === undefined ? 'not started' : 'in progress'
+  return `${name}: ${progress}${why === undefined ? '' : `, ${why}`}${waits === undefined ? '' : ` (${waits})`}`
+}

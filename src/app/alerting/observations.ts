@@ -1,0 +1,33 @@
+import type { ObservedAlertName } from '../../core/alert-catalog/table.ts'
+import type { Input } from '../../core/state/types.ts'
+import type { AlertObservation } from '../../engine/alerting/deps.ts'
+
+type AlertChange = { readonly name: ObservedAlertName; readonly holds: boolean }
+
+/** Maps each alert delivery event, such as a failing channel, to the watchdog alert that it fires or resolves. */
+const ALERT_CHANGES: Readonly<Partial<Record<AlertObservation['code'], AlertChange>>> = {
+  'channel-failing': { name: 'WatchdogChannelFailing', holds: true },
+  'channel-works': { name: 'WatchdogChannelFailing', holds: false },
+  'dead-letter': { name: 'WatchdogDeadLetters', holds: true },
+  'dead-letter-gone': { name: 'WatchdogDeadLetters', holds: false },
+  'uplink-down': { name: 'WatchdogUplinkDown', holds: true },
+  'uplink-back': { name: 'WatchdogUplinkDown', holds: false },
+  'drill-failed': { name: 'WatchdogDrillFailed', holds: true },
+  'drill-passed': { name: 'WatchdogDrillFailed', holds: false },
+}
+
+/**
+ * Converts an alert delivery event to an input for the core state machine. Returns undefined if the event is only
+ * logged.
+ */
+export function observationToInput({ code, sentence, channel }: AlertObservation): Input | undefined {
+  const change = ALERT_CHANGES[code]
+  if (change === undefined) return undefined
+  return { kind: 'observed', ...change, subject: channel ?? '', sentence }
+}
+
+/** Returns the input that resolves the dead-letter alert of a channel. */
+export function deadLettersClearedInput(channel: string): Input {
+  const sentence = `${channel} has no undelivered messages left.`
+  return { kind: 'observed', name: 'WatchdogDeadLetters', subject: channel, holds: false, sentence }
+}

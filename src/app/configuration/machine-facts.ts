@@ -1,0 +1,62 @@
+import { readFileSync, statSync } from 'node:fs'
+import { hostname, networkInterfaces } from 'node:os'
+import type { MachineFacts } from '../../config/risks/risk.ts'
+import { parseUrlSettings, validateChannelUrl } from '../alerting/url-notifier.ts'
+import { defaultGateway } from '../default-gateway.ts'
+import { checkEnvironmentFile, serviceUserCanRead } from './systemd-service.ts'
+
+/** The addresses of this machine's interfaces, without loopback. */
+export function listLocalAddresses(): string[] {
+  return Object.values(networkInterfaces()).flatMap((addresses) =>
+    (addresses ?? []).filter(({ internal }) => !internal).map(({ address }) => address),
+  )
+}
+
+/** Collects the facts about this machine that the configuration warnings need. */
+export function inspectMachine(): MachineFacts {
+  return {
+    ownAddresses: listLocalAddresses(),
+    hostName: hostname(),
+    guest: detectGuestType(),
+    gateway: defaultGateway() ?? 'none',
+    fileMode,
+    isMissing,
+    canServiceUserRead: serviceUserCanRead,
+    findEnvironmentFileProblem: checkEnvironmentFile,
+    revealSecrets: true,
+    findUrlProblem: validateChannelUrl,
+    parseUrlSettings,
+  }
+}
+
+function fileMode(file: string): number | undefined {
+  try {
+    return statSync(file).mode
+  } catch {
+    return undefined
+  }
+}
+
+function isMissing(file: string): boolean {
+  try {
+    return statSync(file, { throwIfNoEntry: false }) === undefined
+  } catch {
+    return false
+  }
+}
+
+/**
+ * Detects whether this machine is a Proxmox guest. systemd reports the container type, and QEMU appears as the vendor.
+ */
+function detectGuestType(): MachineFacts['guest'] {
+  if (fileEquals('/run/systemd/container', 'lxc')) return 'container'
+  return fileEquals('/sys/class/dmi/id/sys_vendor', 'QEMU') ? 'virtual machine' : undefined
+}
+
+function fileEquals(file: string, expected: string): boolean {
+  try {
+    return readFileSync(file, 'utf8').trim() === expected
+  } catch {
+    return false
+  }
+}

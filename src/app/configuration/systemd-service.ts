@@ -1,0 +1,117 @@
+import { isUtf8 } from 'node:buffer'
+import { accessSync, constants, readFileSync, statSync } from 'node:fs'
+import { dirname, resolve } from 'node:path'
+import { SERVICE_CONFIG_FILE } from '../../config/locate.ts'
+import { decodeText } from '../../config/text-encoding.ts'
+
+/** These values must match deploy/systemd/proxmox-watchdog.service. */
+const SERVICE_USER = 'proxmox-watchdog'
+const SERVICE_ENVIRONMENT_FILE = '/etc/proxmox-watchdog/environment'
+
+/**
+ * If `file` is the service's configuration, adds the variables of the service's environment file to `env`, so that
+ * commands see the same settings as the service. Existing variables take precedence, and an unreadable file is ignored.
+ */
+export function addServiceEnvironment(file: string, env: NodeJS.ProcessEnv): void {
+  if (resolve(file) !== SERVICE_CONFIG_FILE) return
+  let text: string
+  try {
+    text = decodeText(readFileSync(SERVICE_ENVIRONMENT_FILE))
+  } catch {
+    return
+  }
+  for (const [name, value] of parseEnvironmentFile(text)) env[name] ??= value
+}
+
+/**
+ * Returns a value that changes whenever the service's environment file does, or undefined if `file` is not the
+ * service's configuration. The service may not be able to read that file, so the modification time is used.
+ */
+export function environmentFileVersion(file: string | undefined): number | undefined {
+  if (file === undefined || resolve(file) !== SERVICE_CONFIG_FILE) return undefined
+  return statSync(SERVICE_ENVIRONMENT_FILE, { throwIfNoEntry: false })?.mtimeMs
+}
+
+/** Describes any part of the service's environment file that systemd would silently ignore. */
+export function checkEnvironmentFile(): { readonly file: string; readonly words: string } | undefined {
+  try {
+    const words = describeIgnoredContent(readFileSync(SERVICE_ENVIRONMENT_FILE))
+    return words === undefined ? undefined : { file: SERVICE_ENVIRONMENT_FILE, words }
+  } catch {
+    return undefined
+  }
+}
+
+/**
+ * Describes what systemd ignores in an environment file. According to its src/basic/env-file.c, one NUL byte or one
+ * invalid UTF-8 character makes it ignore the whole file.
+ */
+export function describeIgnoredContent(bytes: Uint8Array): string | undefined {
+  if (bytes.includes(0)) return 'the whole file because it is encoded in UTF-16'
+  if (!isUtf8(bytes)) {
+    const readLines = Buffer.from(bytes)
+      .toString('latin1')
+      .split(/\r\n?|\n/)
+    const invalidLineIndex = readLines.findIndex(
+      (line) => /^\s*[^#;\s]/.test(line) && !isUtf8(Buffer.from(line, 'latin1')),
+    )
+    if (invalidLineIndex >= 0)
+      return `the whole file because line ${invalidLineIndex + 1} contains a character that is not UTF-8`
+  }
+  const hasBom = bytes[0] === 0xef && bytes[1] === 0xbb && bytes[2] === 0xbf
+  return hasBom && /^\s*\w+\s*=/.test(decodeText(bytes))
+    ? 'the first line because it starts with a byte order mark'
+    : undefined
+}
+
+/**
+ * Parses one assignment per line, like systemd's EnvironmentFile=. Nothing is expanded, and `#` is allowed in a value.
+ */
+export function parseEnvironmentFile(text: string): [name: string, value: string][] {
+  return text.split(/[\r\n]+/).flatMap((line): [string, string][] => {
+    const [, name, value = ''] = /^\s*([A-Za-z_]\w*)\s*=\s*(.*?)\s*$/.exec(line) ?? []
+    if (name === undefined) return []
+    if (/^'[^']*'$/.test(value)) return [[name, value.slice(1, -1)]]
+    if (/^".*"$/.test(value)) return [[name, value.slice(1, -1).replaceAll(/\\(["\\$`])/g, '$1')]]
+    return [[name, value.replaceAll(/\\(.)/g, '$1')]]
+  })
+}
+
+/**
+ * Reports whether the service user can read a file. Returns undefined if that user does not exist or the check fails.
+ */
+export function serviceUserCanRead(file: string): boolean | undefined {
+  const user = lookUpServiceUser()
+  if (user === undefined) return undefined
+  const hasPermission = (path: string, bit: number) => {
+    const { mode, uid, gid } = statSync(path)
+    return (mode & (uid === user.uid ? bit << 6 : user.gids.includes(gid) ? bit << 3 : bit)) !== 0
+  }
+  try {
+    const path = resolve(file)
+    accessSync(path, constants.R_OK)
+    for (let folder = dirname(path); folder !== dirname(folder); folder = dirname(folder)) {
+      if (!hasPermission(folder, constants.X_OK)) return false
+    }
+    return hasPermission(path, constants.R_OK)
+  } catch {
+    return undefined
+  }
+}
+
+/**
+ * Returns the user ID and group IDs of the service user, primary group first, or undefined if there is no such user.
+ */
+export function lookUpServiceUser(): { readonly uid: number; readonly gids: readonly number[] } | undefined {
+  try {
+    const readLines = (file: string) => readFileSync(file, 'utf8').split('\n')
+    const found = readLines('/etc/passwd').find((line) => line.startsWith(`${SERVICE_USER}:`))
+    if (found === undefined) return undefined
+    const [, , uid, gid] = found.split(':')
+    const groups = readLines('/etc/group').map((line) => line.split(':'))
+    const supplementaryGroups = groups.filter(([, , , members]) => members?.split(',').includes(SERVICE_USER))
+    return { uid: Number(uid), gids: [Number(gid), ...supplementaryGroups.map(([, , id]) => Number(id))] }
+  } catch {
+    return undefined
+  }
+}

@@ -1,0 +1,46 @@
+import { expect, test, vi } from 'vitest'
+import { decodeRow, encodeRow } from '../../core/pair/shared-clock.ts'
+import { SkewableClock } from '../../engine/testing/alert-harness.ts'
+import { MemoryAlertStore } from '../../engine/testing/alert-store.ts'
+import { createSharedSilenceRows } from './shared-silences.ts'
+
+function instance(wallClockOffsetMs: number) {
+  const clock = Object.assign(new SkewableClock(), { wallClockOffsetMs })
+  const [store, changed, now] = [new MemoryAlertStore(), vi.fn(), clock.now()]
+  const silence = (host: string) =>
+    store.transact((rows) =>
+      rows.insertSilence({
+        matchers: [`host=${host}`],
+        by: 'anna',
+        comment: '',
+        startsMs: 0,
+        endsMs: now.wallMs + 60_000,
+      }),
+    )
+  return {
+    store,
+    changed,
+    now,
+    silence,
+    side: createSharedSilenceRows(store, clock, changed),
+    anchor: { pairMs: 0, at: now, isGuess: false },
+  }
+}
+
+test('shared silences replace those of a follower whose clock is a day ahead, and its other records are kept', () => {
+  const [leader, follower] = [instance(0), instance(86_400_000)]
+  leader.silence('pve1')
+  follower.silence('pve2')
+  follower.store.transact((rows) => rows.keep('drill', 'last', {}))
+  const copy = (row: unknown) => decodeRow(encodeRow(row, leader.anchor, leader.now), follower.anchor, follower.now)
+  const copied = new Map([...(leader.side.read() ?? [])].map(([path, row]) => [path, copy(row)]))
+  follower.side.replace(copied)
+  follower.side.replace(copied)
+
+  const { rows } = follower.store
+  expect(rows.silences(follower.now.wallMs + 1)).toMatchObject([
+    { matchers: ['host=pve1'], endsMs: follower.now.wallMs + 60_000 },
+  ])
+  expect(rows.kept('drill')).toHaveLength(1)
+  expect(follower.changed).toHaveBeenCalledOnce()
+})

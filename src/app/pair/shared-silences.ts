@@ -1,0 +1,78 @@
+import { createHash } from 'node:crypto'
+import type { Silence } from '../../core/alert-catalog/types.ts'
+import { isRecord } from '../../core/json.ts'
+import { type RowsByEtcdKey, rowKey } from '../../core/pair/rows.ts'
+import { isInstant } from '../../core/pair/shared-clock.ts'
+import type { Instant } from '../../core/time.ts'
+import type { ExtraReplicatedRows } from '../../engine/pair/deps.ts'
+import type { AlertRows, AlertStore } from '../../ports/alert-store.ts'
+import type { Clock } from '../../ports/clock.ts'
+
+const SILENCE_KEY_PREFIX = rowKey('silences', '')
+/**
+ * The end times of two silences count as equal if they differ by less than this, because clock conversion is not exact.
+ */
+const END_TIME_TOLERANCE_MS = 1_000
+
+type SharedSilence = Pick<Silence, 'matchers' | 'by' | 'comment'> & { readonly endsAt: Instant }
+
+/** Shares the silences in the alert store between instances. `onSilencesChanged` is called after they change. */
+export function createSharedSilenceRows(
+  store: Pick<AlertStore, 'transact'>,
+  clock: Clock,
+  onSilencesChanged: () => void,
+): ExtraReplicatedRows {
+  return {
+    ownsPath: (path) => path.startsWith(SILENCE_KEY_PREFIX),
+    read() {
+      const result = store.transact((rows) => {
+        // If two silences are otherwise identical, the one that ends later wins.
+        const silences = rows.silences(clock.now().wallMs).toSorted((a, b) => a.endsMs - b.endsMs)
+        return new Map(silences.map((silence) => [computeSilenceKey(silence), toSharedSilence(silence)]))
+      })
+      return result.ok ? result.value : undefined
+    },
+    replace(desiredRows) {
+      const result = store.transact((rows) => replaceSilences(rows, desiredRows, clock.now().wallMs))
+      if (result.ok && result.value) onSilencesChanged()
+    },
+  }
+}
+
+/** Returns a key derived from the content of a silence, because each instance assigns its own IDs. */
+function computeSilenceKey({ matchers, by, comment }: Omit<SharedSilence, 'endsAt'>): string {
+  return (
+    SILENCE_KEY_PREFIX +
+    createHash('sha256')
+      .update(JSON.stringify([matchers, by, comment]))
+      .digest('hex')
+      .slice(0, 16)
+  )
+}
+
+function toSharedSilence({ matchers, by, comment, endsMs }: Silence): SharedSilence {
+  return { matchers, by, comment, endsAt: { wallMs: endsMs, bootId: '', monoMs: 0 } }
+}
+
+function isSharedSilence(row: unknown): row is SharedSilence {
+  if (!isRecord(row) || !Array.isArray(row.matchers) || !isInstant(row.endsAt)) return false
+  return [...row.matchers, row.by, row.comment].every((text) => typeof text === 'string')
+}
+
+/** Makes the stored silences match `desiredRows`, and reports whether anything changed. */
+function replaceSilences(rows: AlertRows, desiredRows: RowsByEtcdKey, nowMs: number): boolean {
+  const activeSilences = [...desiredRows.values()].filter(isSharedSilence).filter(({ endsAt }) => endsAt.wallMs > nowMs)
+  const missing = new Map(activeSilences.map((silence) => [computeSilenceKey(silence), silence]))
+  let hasChanged = false
+  for (const silence of rows.silences(nowMs).filter(({ endsMs }) => endsMs > nowMs)) {
+    const endsMs = missing.get(computeSilenceKey(silence))?.endsAt.wallMs
+    missing.delete(computeSilenceKey(silence))
+    if (endsMs !== undefined && Math.abs(endsMs - silence.endsMs) < END_TIME_TOLERANCE_MS) continue
+    rows.updateSilence({ ...silence, endsMs: Math.round(endsMs ?? nowMs) })
+    hasChanged = true
+  }
+  for (const { matchers, by, comment, endsAt } of missing.values()) {
+    rows.insertSilence({ matchers, by, comment, startsMs: nowMs, endsMs: Math.round(endsAt.wallMs) })
+  }
+  return hasChanged || missing.size > 0
+}

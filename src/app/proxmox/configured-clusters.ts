@@ -1,0 +1,83 @@
+import { join } from 'node:path'
+import type { ProxmoxSettings } from '../../clients/proxmox/settings.ts'
+import type { SshSettings } from '../../clients/ssh/settings.ts'
+import type { Configuration } from '../../config/configuration.ts'
+import type { ProxmoxConfiguration } from '../../config/proxmox.ts'
+import type { ProxmoxFeature } from '../../core/audit/access/features.ts'
+
+/** The configuration of one Proxmox cluster. */
+export type ConfiguredCluster = {
+  readonly settings: ProxmoxSettings
+  /** The features that are enabled for the cluster. They always include `views`. */
+  readonly features: readonly ProxmoxFeature[]
+  /** The SSH settings, if the watchdog may log in to the nodes. */
+  readonly ssh?: SshSettings
+}
+
+/** The host keys of nodes are stored in this file in the state directory. A changed key is rejected. */
+const KNOWN_HOSTS_FILE = 'known_hosts'
+
+/** Returns the clusters in the order of the configuration. */
+export function configuredClusters(configuration: Configuration): readonly ConfiguredCluster[] {
+  return configuration.proxmox.map((entry) => ({
+    settings: toClusterSettings(entry),
+    features: [
+      ...enabledFeatures(entry, isShutDownByApi(entry, configuration)),
+      ...hostUpdateFeatures(entry, configuration),
+    ],
+    ...(entry.ssh === undefined ? {} : { ssh: buildSshSettings(entry, entry.ssh, configuration) }),
+  }))
+}
+
+function toClusterSettings({
+  cluster,
+  endpoints,
+  auth,
+  tls,
+  pollMs,
+  timeoutMs,
+}: ProxmoxConfiguration): ProxmoxSettings {
+  return { cluster, endpoints, auth, tls, pollMs, timeoutMs }
+}
+
+/** Reports whether any host of the cluster is shut down through the API during a power failure. */
+function isShutDownByApi({ cluster }: ProxmoxConfiguration, { hosts, ups }: Configuration): boolean {
+  const names = hosts.filter((host) => host.cluster === cluster).map(({ name }) => name)
+  return ups?.policy.hosts.some(({ host, shutdownBy }) => names.includes(host) && shutdownBy.includes('api')) === true
+}
+
+function enabledFeatures(
+  { journals, startMissed, watchdogPrivileges, recover, ssh }: ProxmoxConfiguration,
+  needsPowerControl: boolean,
+): ProxmoxFeature[] {
+  return [
+    'views',
+    'agent',
+    'updates',
+    ...(journals ? (['journals'] as const) : []),
+    ...(startMissed ? (['start-missed'] as const) : []),
+    ...(watchdogPrivileges === 'none' ? [] : (['guest-resets'] as const)),
+    ...(watchdogPrivileges === 'manage' ? (['guest-watchdog'] as const) : []),
+    ...(recover ? (['guest-recover'] as const) : []),
+    ...(ssh === undefined ? [] : (['node-watchdog'] as const)),
+    ...(needsPowerControl ? (['power'] as const) : []),
+  ]
+}
+
+function hostUpdateFeatures({ cluster }: ProxmoxConfiguration, { hosts, updates }: Configuration): ProxmoxFeature[] {
+  return hosts.some((host) => host.cluster === cluster && updates?.hosts.includes(host.name)) ? ['host-updates'] : []
+}
+
+/** Returns the SSH settings of a cluster, with the addresses of its configured hosts. */
+function buildSshSettings(
+  { cluster }: ProxmoxConfiguration,
+  ssh: NonNullable<ProxmoxConfiguration['ssh']>,
+  { hosts, stateDirectory }: Configuration,
+): SshSettings {
+  const nodes = hosts.filter((host) => host.cluster === cluster)
+  return {
+    ...ssh,
+    knownHostsFile: join(stateDirectory, KNOWN_HOSTS_FILE),
+    addresses: Object.fromEntries(nodes.map(({ name, address }) => [name, address])),
+  }
+}

@@ -1,0 +1,30 @@
+import type { Configuration } from '../../config/configuration.ts'
+import type { Input, State } from '../../core/state/types.ts'
+import type { AlertStore } from '../../ports/alert-store.ts'
+import type { AlertingStatus } from '../../ports/alerting.ts'
+import type { Clock } from '../../ports/clock.ts'
+import type { StoredEvent } from '../../ports/daemon.ts'
+import type { ServiceJournal } from '../../ports/journal.ts'
+import type { JournalTails } from '../../ports/journal-tails.ts'
+import type { LeaderGate } from '../../ports/pair.ts'
+import type { PatchRuns } from '../../ports/patching.ts'
+import type { ClusterClients } from './clients.ts'
+
+export type ClusterServiceDeps = {
+  readonly clock: Clock
+  readonly configuration: Configuration
+  readonly tails: JournalTails
+  readonly clients: ClusterClients
+  /** The leadership check, which is undefined if this is the only instance. */
+  readonly gate?: LeaderGate
+  /** The store for small persistent records. */
+  readonly store: Pick<AlertStore, 'transact'>
+  readonly alerting: () => AlertingStatus
+  readonly dispatch: (input: Input) => void
+  readonly write: ServiceJournal['write']
+  readonly state: () => State
+  readonly patchRuns: () => PatchRuns
+  /** Returns the events since the given time, oldest first. */
+  readonly eventsSince: (wallMs: number) => readonly StoredEvent[]
+  readonly log: (level: 'info' | 'warn' | 'error', sentence: string) => void
+}

@@ -1,0 +1,23 @@
+import { explainWatchdogOutage } from '../../core/cluster/watchdog-outages.ts'
+import type { Event } from '../../core/state/types.ts'
+
+/**
+ * If the watchdog shut a host down longer ago than this, an operator is assumed to have left the host off on purpose.
+ */
+const LOOKBACK_MS = 14 * 86_400_000
+const MAX_CACHE_ENTRIES = 1_000
+
+/**
+ * Returns a function that applies `explainWatchdogOutage` to the stored events. Results are cached, because the checks call the
+ * function every few seconds and past events do not change.
+ */
+export function createWatchdogOutageLookup(eventsSince: (wallMs: number) => readonly Event[]) {
+  const cache = new Map<string, string | undefined>()
+  return (host: string, wallMs: number): string | undefined => {
+    const key = `${host} ${wallMs}`
+    if (cache.has(key)) return cache.get(key)
+    if (cache.size >= MAX_CACHE_ENTRIES) cache.clear()
+    cache.set(key, explainWatchdogOutage(eventsSince(wallMs - LOOKBACK_MS), host, wallMs))
+    return cache.get(key)
+  }
+}

@@ -1,0 +1,243 @@
+import { formatCount } from '../../api/text/format.ts'
+import { RecentBootsCollector } from '../../core/reboots/boots.ts'
+import { classifyReboot } from '../../core/reboots/classify.ts'
+import {
+  type JournalLine,
+  msBetweenLines,
+  parseJournalLine,
+  stripControlCharacters,
+} from '../../core/reboots/journal-line.ts'
+import type { BootRecord, RebootVerdict } from '../../core/reboots/types.ts'
+import type { Result } from '../../core/result.ts'
+import { JournalEntryDecoder } from './entries.ts'
+import { BinaryFileError, decodeLine, readRawLines } from './raw-lines.ts'
+
+export type RebootFiles = {
+  /**
+   * The journal of the boot that ended, or `-` for standard input. If the journal contains several boots, the last two
+   * are used.
+   */
+  readonly journal: string
+  /** The journal of the following boot. */
+  readonly current?: string
+  readonly netconsole?: string
+  /** Selects the reboot in a journal with several boots. -1 is the most recent. */
+  readonly boot?: number
+}
+
+type RebootAnalysis = Result<{ node: string; verdict: RebootVerdict }>
+
+const EXPORT_JOURNAL_HINT = 'Export the journal with LC_ALL=C journalctl -b -1 -o short-iso-precise.'
+
+/**
+ * Determines the cause of a reboot from log files of any size, in any format that journalctl, rsyslog or dmesg writes.
+ * It returns an error rather than guessing if the input cannot be parsed.
+ */
+export async function analyzeRebootFiles(
+  files: RebootFiles,
+  node: string | undefined,
+  now = new Date(),
+): Promise<RebootAnalysis> {
+  const boot = files.boot ?? -1
+  const journal = await readJournalFile(files.journal, 1 - boot)
+  if (!journal.ok) return journal
+  const current = files.current === undefined ? undefined : await readJournalFile(files.current)
+  if (current?.ok === false) return current
+  const netconsole = files.netconsole === undefined ? undefined : await readLastLines(files.netconsole)
+  if (netconsole?.ok === false) return netconsole
+  const boots = boot === -1 ? journal.boots : journal.boots.slice(0, boot + 1)
+  if (boot !== -1 && (files.current !== undefined || boots.length < 2)) {
+    const sentence = `--boot ${boot} is not in ${displayFileName(files.journal)}, which contains ${formatCount(journal.boots.length, 'boot')}.`
+    return { ok: false, sentence }
+  }
+  const next = current === undefined ? (boots.length > 1 ? boots.at(-1) : undefined) : current.boots[0]
+  const previous = (current === undefined && boots.length > 1 ? boots.at(-2) : boots.at(-1)) ?? []
+  const isLast = previous === boots.at(-1)
+  const name = node ?? findHostName(previous) ?? findHostName(next ?? []) ?? 'the node'
+  const isKernelOnly = previous.every(({ identifier }) => identifier === 'kernel')
+  // dmesg output comes from the current boot, so evidence about the previous boot can only be in its first lines.
+  const nextBootLines = next ?? (isKernelOnly && findHostName(previous) === undefined ? previous : undefined)
+  const verdict = classifyReboot({
+    node: name,
+    previous: toBootRecord(previous, isKernelOnly || (isLast && journal.isTruncated)),
+    current: nextBootLines && toBootRecord(nextBootLines, true),
+    also: netconsole === undefined ? {} : { netconsole: netconsole.lines },
+  })
+  if (next === undefined && verdict.confidence !== 'certain' && isLiveJournal(previous, now)) {
+    const sentence = `${displayFileName(files.journal)} contains no reboot: its only boot is still running, and its last line is less than a minute old. Export more of the journal (-S), or the previous boot (journalctl -b -1).`
+    return { ok: false, sentence }
+  }
+  const missingEvidence: string[] = []
+  if (isKernelOnly && verdict.confidence !== 'certain') {
+    missingEvidence.push('non-kernel messages, which would show whether systemd shut down cleanly (journalctl -b -1)')
+  }
+  if (next === undefined && verdict.cause === 'abrupt-undetermined') {
+    missingEvidence.push('a later boot in the file, to confirm that this boot has ended (journalctl --list-boots)')
+  }
+  return { ok: true, node: name, verdict: { ...verdict, missing: [...missingEvidence, ...verdict.missing] } }
+}
+
+const toBootRecord = (lines: readonly JournalLine[], endMissing: boolean): BootRecord => {
+  return { lines: lines.map(({ text }) => text), endMissing }
+}
+
+/**
+ * A journal whose last line is younger than this is assumed to belong to a boot that is still running. No machine
+ * reboots and exports its journal that quickly.
+ */
+const LIVE_JOURNAL_AGE_MS = 60_000
+
+function isLiveJournal(lines: readonly JournalLine[], now: Date): boolean {
+  const last = lines.at(-1)
+  if (last?.host === undefined) return false
+  const local = new Date(now.getTime() - now.getTimezoneOffset() * 60_000)
+  // Format the current time both as an ISO timestamp and in journalctl's short format, which has no year, so that it
+  // can be compared with the last log line. The journal is assumed to use either this machine's time zone or UTC.
+  const referenceLines = [now, local].flatMap((date) => {
+    const short = `${date.toUTCString().slice(8, 11)} ${date.toISOString().slice(8, 10)} ${date.toISOString().slice(11, 19)}`
+    return [parseJournalLine(`${date.toISOString()} x y: `), parseJournalLine(`${short} x y: `)]
+  })
+  return referenceLines.some(
+    (referenceLine) =>
+      referenceLine !== undefined && Math.abs(msBetweenLines(last, referenceLine)) < LIVE_JOURNAL_AGE_MS,
+  )
+}
+
+const findHostName = (lines: readonly JournalLine[]) => lines.find(({ host }) => host !== undefined)?.host
+
+const displayFileName = (file: string) => (file === '-' ? 'standard input' : file)
+
+type Journal = {
+  /** The most recent boots, oldest first. None of them is empty. */
+  readonly boots: readonly (readonly JournalLine[])[]
+  /** True if the journal ends in the middle of a line or at a pager prompt. */
+  readonly isTruncated: boolean
+}
+
+/** Matches a pager's status text, which may be on its own line or at the start of the next log line. */
+const PAGER_STATUS_PATTERN = /^(?:lines \d+-\d+(?:\/\d+)?(?: \(END\)| \d+%)?|\(END\))(?: +|$)/
+const MID_FILE_PAGER_PROMPT = /^lines \d+-\d+(?:\/\d+)?(?: \d+%)?$/
+
+async function readJournalFile(file: string, maxBoots = 2): Promise<Result<Journal>> {
+  const collector = new RecentBootsCollector(maxBoots)
+  const decoder = new JournalEntryDecoder()
+  let first: string | undefined
+  let last = ''
+  const addLine = (text: string) => {
+    const line = stripControlCharacters(text)
+    if (line.trim() === '') return
+    first ??= line
+    last = line
+    collector.take(
+      line.startsWith('lines ') || line.startsWith('(END)') ? line.replace(PAGER_STATUS_PATTERN, '') : line,
+    )
+  }
+  const result = await forEachLine(file, (line) => {
+    for (const text of decoder.take(line)) addLine(text)
+  })
+  if (!result.ok) return result
+  for (const text of decoder.end()) addLine(text)
+  const boots = collector.boots.map(parseBoot)
+  const lines = boots.flatMap((boot) => (boot.lines.length === 0 ? [] : [boot.lines]))
+  const problem =
+    boots.find(({ why }) => why !== undefined)?.why ?? (isChronological(lines) ? undefined : OUT_OF_ORDER_MESSAGE)
+  if (problem === undefined && lines.length > 0) {
+    return { ok: true, boots: lines, isTruncated: result.cut !== '' || MID_FILE_PAGER_PROMPT.test(last.trim()) }
+  }
+  const contentHint = first === undefined ? 'it is empty' : `it begins with “${truncateForMessage(first)}”`
+  return {
+    ok: false,
+    sentence: `${displayFileName(file)} contains ${problem ?? `no journal lines: ${contentHint}`}. ${EXPORT_JOURNAL_HINT}`,
+  }
+}
+
+/** Matches a time of day near the start of a line, which suggests a log line. */
+const STARTS_WITH_TIME = /^.{0,40}?\d\d?[:.h]\d\d[:.m]\d\d/
+
+/**
+ * Parses the log lines of one boot, skipping login banners and shell prompts. If the lines are unusable, the `why`
+ * field of the result gives the reason.
+ */
+function parseBoot(texts: readonly string[]): { readonly lines: readonly JournalLine[]; readonly why?: string } {
+  const lines: JournalLine[] = []
+  let unparsedLine: string | undefined
+  let unparsedCount = 0
+  let netBackwardSteps = 0
+  for (const text of texts) {
+    const line = parseJournalLine(text)
+    const previous = lines.at(-1)
+    if (line !== undefined) {
+      if (previous !== undefined && line.timeMs !== previous.timeMs)
+        netBackwardSteps += line.timeMs < previous.timeMs ? 1 : -1
+      lines.push(line)
+    } else if (lines.length > 0 && STARTS_WITH_TIME.test(text)) {
+      unparsedLine = text
+      unparsedCount += 1
+    }
+  }
+  if (unparsedLine !== undefined && unparsedCount > lines.length / 10) {
+    return { lines, why: `lines in an unknown format, such as “${truncateForMessage(unparsedLine)}”` }
+  }
+  if (isTruncatedByPager(lines)) {
+    return { lines, why: 'lines that a pager cut off at the right edge (use --no-pager)' }
+  }
+  if (netBackwardSteps > 2) return { lines, why: 'lines in reverse order (journalctl -r)' }
+  return { lines }
+}
+
+/**
+ * Detects lines truncated to the terminal width. journalctl's pager (`less -S`) ends them with `>`, and journalctl
+ * itself with `…`.
+ */
+function isTruncatedByPager(lines: readonly JournalLine[]): boolean {
+  const width = lines.reduce((maxBoots, { text }) => Math.max(maxBoots, text.length), 0)
+  const widest = lines.filter(({ text }) => text.length === width && /[>…]$/.test(text))
+  return new Set(widest.map(({ message }) => message)).size > 2
+}
+
+const OUT_OF_ORDER_MESSAGE = 'logs that are out of order: put the oldest file first (cat syslog.1 syslog)'
+/**
+ * The largest backward correction of the system clock that is expected after a boot. If the timestamps in a journal go
+ * back further than this, the journal is considered out of order.
+ */
+const MAX_CLOCK_CORRECTION_MS = 12 * 3_600_000
+
+function isChronological(boots: readonly (readonly JournalLine[])[]): boolean {
+  const boundaryLines = boots.flatMap((lines) => [lines[0], lines.at(-1)]).filter((line) => line !== undefined)
+  // Timestamps relative to boot cannot be compared across boots.
+  if (boundaryLines.some(({ host, timeMs, uptimeS }) => host === undefined || timeMs === (uptimeS ?? -1) * 1000))
+    return true
+  const [first, last] = [boundaryLines[0], boundaryLines.at(-1)]
+  return first === undefined || last === undefined || msBetweenLines(first, last) > -MAX_CLOCK_CORRECTION_MS
+}
+
+const truncateForMessage = (text: string) => (text.length > 80 ? `${text.slice(0, 79)}…` : text)
+
+/** Only this many lines from the end of a netconsole log are kept, since earlier ones do not explain the reboot. */
+const MAX_NETCONSOLE_LINES = 10_000
+
+async function readLastLines(file: string): Promise<Result<{ lines: readonly string[] }>> {
+  let lines: string[] = []
+  const result = await forEachLine(file, (line) => {
+    const text = stripControlCharacters(decodeLine(line)).trimEnd()
+    if (text !== '') lines.push(text)
+    if (lines.length > 2 * MAX_NETCONSOLE_LINES) lines = lines.slice(-MAX_NETCONSOLE_LINES)
+  })
+  return result.ok ? { ok: true, lines } : result
+}
+
+/** Calls `take` for each line of a file, and returns any text after the last newline as `cut`. */
+async function forEachLine(file: string, onLine: (line: string) => void): Promise<Result<{ cut: string }>> {
+  let cut = ''
+  try {
+    const onEnd = (rest: string) => {
+      cut = rest
+    }
+    for await (const lines of readRawLines(file, onEnd)) for (const line of lines) onLine(line)
+    return { ok: true, cut }
+  } catch (error) {
+    if (error instanceof BinaryFileError) return { ok: false, sentence: `${displayFileName(file)} ${error.message}` }
+    const code = (error as NodeJS.ErrnoException).code ?? 'unknown'
+    return { ok: false, sentence: `Could not read ${displayFileName(file)} (${code}).` }
+  }
+}

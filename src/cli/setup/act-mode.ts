@@ -1,0 +1,31 @@
+import { SetupAbortedError } from './dialogue.ts'
+import { createSessionClient } from './running-watchdog.ts'
+import type { SetupSession } from './session.ts'
+
+/**
+ * Lists what the running watchdog has not verified yet, and turns off dry-run mode in the draft. The user confirms this
+ * when the changes are written.
+ */
+export async function setUpActMode(session: SetupSession): Promise<{ readonly isProven: boolean }> {
+  const { dialogue, draft } = session
+  const status = await createSessionClient(session).call('status')
+  if (!status.ok) {
+    throw new SetupAbortedError(
+      status.exit,
+      `The watchdog must be running to report what has been verified. ${status.sentence}`,
+    )
+  }
+  const gaps = (status.value.unprotected ?? []).filter(({ code }) => code !== 'dry-run')
+  const adaptCommand = (command: string) => {
+    const [, args] = /^(?:sudo )?proxmox-watchdog (.*)/.exec(command) ?? []
+    return args === undefined ? command : session.command(args)
+  }
+  const lines = gaps.map(({ sentence, command }) => `${sentence}\n    ${adaptCommand(command)}`)
+  if (gaps.length > 0) dialogue.say('warning', ['Not yet verified or protected:', ...lines].join('\n'))
+  else dialogue.say('good', 'Every outlet is verified, and you will be notified.')
+  if (session.configuration().mode === 'act') dialogue.say('plain', 'The watchdog is already in act mode.')
+  else
+    dialogue.say('plain', 'In act mode, the watchdog power-cycles dead hosts and shuts hosts down in a power failure.')
+  draft.set(['mode'], 'act')
+  return { isProven: gaps.length === 0 }
+}

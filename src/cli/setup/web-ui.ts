@@ -1,0 +1,106 @@
+import { once } from 'node:events'
+import { existsSync } from 'node:fs'
+import { createServer, isIP } from 'node:net'
+import { listAccounts, validateCredentials } from '../../app/access/manage-accounts.ts'
+import { listLocalAddresses } from '../../app/configuration/machine-facts.ts'
+import type { Configuration } from '../../config/configuration.ts'
+import { formatList } from '../../core/format.ts'
+import { SetupAbortedError } from './dialogue.ts'
+import { attemptFailure, type SetupResult, type SetupSession } from './session.ts'
+
+const DEFAULT_USER = 'admin'
+const [LOOPBACK, ANY_ADDRESS] = ['127.0.0.1', '0.0.0.0']
+const MAX_PORTS_TRIED = 20
+
+const isLoopback = (address: string) => /^(?:127\.|::1$|localhost$)/.test(address)
+
+/**
+ * Asks for a login and whether the page is reachable from the network. The login is created when the changes are
+ * written.
+ */
+export async function setUpWebUi(session: SetupSession): Promise<void> {
+  const { dialogue, draft, options } = session
+  const { http, stateDirectory } = session.configuration()
+  const accounts = existsSync(stateDirectory) ? listAccounts(stateDirectory, 'user') : undefined
+  const users = accounts?.ok ? accounts.value.map(({ name }) => name) : []
+  if (users.length > 0) dialogue.say('plain', `Existing logins: ${formatList(users)}.`)
+  await session.attempt(() => askForLogin(session, users))
+
+  const hasLogin = session.login !== undefined || users.length > 0 || (http.proxy ?? http.openId) !== undefined
+  const listenAddress = isIP(options.listen ?? '') === 0 ? undefined : dialogue.take('listen')
+  const currentScope = isLoopback(http.listen) ? 'local' : 'network'
+  const choices = [
+    { value: 'network', label: 'Every machine on my network', hint: 'login required' },
+    { value: 'local', label: 'Only this machine' },
+  ] as const
+  const initial = session.installation.original === undefined ? 'network' : currentScope
+  const question = { option: 'listen', initial, unattended: currentScope } as const
+  const scope =
+    listenAddress ??
+    (hasLogin || dialogue.has('listen')
+      ? await dialogue.select('Who should be able to reach the web page?', choices, question)
+      : currentScope)
+  const listen =
+    scope === currentScope ? http.listen : scope === 'local' ? LOOPBACK : scope === 'network' ? ANY_ADDRESS : scope
+  if (listen !== http.listen) draft.set(['http', 'listen'], listen)
+  if (currentScope === 'local' && !isLoopback(listen)) {
+    if (!hasLogin)
+      throw new SetupAbortedError(
+        'usage',
+        'The web page has no logins, so nobody would be able to log in. Create one with --page-password-file.',
+      )
+    // Require a login for reading. Otherwise, opening the port would expose the cluster's state to anyone through the
+    // API.
+    if (draft.get(['http', 'read']) === undefined) {
+      draft.set(['http', 'read'], 'login')
+      dialogue.say('plain', `Prometheus will need a token too: ${session.command('tokens add prometheus')}`)
+    }
+  }
+  if (options.pagePort !== undefined) draft.set(['http', 'port'], options.pagePort)
+}
+
+async function askForLogin(session: SetupSession, users: readonly string[]): Promise<SetupResult> {
+  const { dialogue, options } = session
+  const isScripted = dialogue.has('pagePasswordFile')
+  const isOptional = users.length > 0 || dialogue.has('listen')
+  const promptsForName = users.length > 0 && !isScripted && dialogue.canPrompt
+  const name =
+    options.pageUser ??
+    (promptsForName ? await dialogue.text('Login name to add or change (Enter for none)') : DEFAULT_USER)
+  if (name === '') return { ok: true }
+  const message = `Choose a password for the login ${name} (Enter to skip)`
+  const password = await dialogue.secret(message, {
+    option: 'pagePasswordFile',
+    unattended: isOptional ? '' : undefined,
+  })
+  if (password === '') return { ok: true }
+  const problem = validateCredentials(name, password)
+  if (problem !== undefined) return attemptFailure(problem.sentence)
+  if (!isScripted && (await dialogue.secret('Repeat the password')) !== password)
+    return attemptFailure('The passwords do not match.')
+  session.login = { name, password }
+  return { ok: true }
+}
+
+/** Selects the next free port for a new installation if another program is using the default port. */
+export async function chooseFreePort(session: SetupSession): Promise<void> {
+  const { listen, port } = session.configuration().http
+  for (let next = port; next < port + MAX_PORTS_TRIED; next++) {
+    const server = createServer().listen(next, listen)
+    const error = await once(server, 'listening').then(
+      () => undefined,
+      (reason: NodeJS.ErrnoException) => reason,
+    )
+    await new Promise((resolve) => server.close(resolve))
+    if (error?.code === 'EADDRINUSE') continue
+    if (next !== port) session.draft.set(['http', 'port'], next)
+    return
+  }
+}
+
+/** Returns the URL at which the user can open the page. */
+export function buildWebUiUrl({ http }: Configuration): string {
+  const isWildcard = http.listen === ANY_ADDRESS || http.listen === '::'
+  const host = isWildcard ? (listLocalAddresses().find((address) => isIP(address) === 4) ?? LOOPBACK) : http.listen
+  return http.url ?? `${http.tls ? 'https' : 'http'}://${isIP(host) === 6 ? `[${host}]` : host}:${http.port}/`
+}

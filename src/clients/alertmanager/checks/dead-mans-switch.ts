@@ -1,0 +1,118 @@
+import { formatDuration } from '../duration.ts'
+import { type AlertmanagerFinding, buildConfigFinding } from '../finding.ts'
+import { allMatch } from '../matcher.ts'
+import {
+  type AlertmanagerModel,
+  type Check,
+  deadManLabels,
+  findMatchingRoutes,
+  findReceiverEntry,
+  getRouteIntegrations,
+  SAMPLE_WARNING_LABELS,
+} from '../model.ts'
+import { effectiveRepeatIntervalMs, matchRoutes, type Route } from '../routes.ts'
+
+const SLOW_HEARTBEAT_WARNING_MS = 300_000
+const SLOW_HEARTBEAT_ERROR_MS = 3_600_000
+
+/** Checks that the always-firing alert is routed to a dead man's switch, which notices when the alert stops. */
+export const checkDeadMansSwitch: Check = (model) => {
+  const { options, route, root } = model
+  const routes = findMatchingRoutes(model, deadManLabels(options))
+  const [first] = routes.all
+  // A missing receiver is already reported by the root route check.
+  if (first === undefined || first.receiver === '') return []
+  if (routes.notifyingRoutes.length === 0) {
+    return [
+      buildConfigFinding('error', 'watchdog-nowhere', findReceiverEntry(first, root), {
+        sentence: `${options.deadMan} is routed to ${first.receiver}, which does not send any notifications.`,
+        why: 'This alert always fires, so that you can detect an Alertmanager, Prometheus or network failure when it stops arriving. With the current routing, such a failure would go unnoticed.',
+        remedy:
+          "Add a dedicated route that sends this alert to the relay and to an external dead man's switch about once a minute.",
+      }),
+    ]
+  }
+  const warningRoutes = matchRoutes(route, SAMPLE_WARNING_LABELS)
+  return routes.notifyingRoutes.flatMap((deadManRoute) =>
+    warningRoutes.includes(deadManRoute)
+      ? [sharedRouteFinding(model, deadManRoute)]
+      : checkDedicatedRoute(model, deadManRoute),
+  )
+}
+
+function sharedRouteFinding({ options, root }: AlertmanagerModel, route: Route): AlertmanagerFinding {
+  return buildConfigFinding('warning', 'watchdog-shared', findReceiverEntry(route, root), {
+    sentence: `${options.deadMan} goes to ${route.receiver} together with ordinary alerts, about every ${formatDuration(effectiveRepeatIntervalMs(route))}.`,
+    why: 'People learn to ignore the repeated message, and will not notice when it stops.',
+    remedy:
+      'Add a dedicated route above the others that sends this alert to a service that pages you when it stops arriving.',
+  })
+}
+
+function checkDedicatedRoute(model: AlertmanagerModel, route: Route): AlertmanagerFinding[] {
+  const { options, root } = model
+  const findings: AlertmanagerFinding[] = []
+  const intervalMs = effectiveRepeatIntervalMs(route)
+  if (intervalMs > SLOW_HEARTBEAT_WARNING_MS) {
+    const repeat = route.entry.get('repeat_interval')
+    findings.push(
+      buildConfigFinding(
+        intervalMs > SLOW_HEARTBEAT_ERROR_MS ? 'error' : 'warning',
+        'watchdog-slow',
+        repeat.isPresent ? repeat : route.entry,
+        {
+          sentence: `${options.deadMan} is sent to ${route.receiver} only about every ${formatDuration(intervalMs)}.`,
+          why: 'If the alert stops arriving, it will take at least that long to detect the outage.',
+          remedy:
+            'Set group_interval: 30s and repeat_interval: 45s on the alert’s route, so that the alert is sent every minute.',
+        },
+      ),
+    )
+  }
+  if (!getRouteIntegrations(model, route).some(({ kind }) => kind === 'webhook')) {
+    findings.push(
+      buildConfigFinding('warning', 'watchdog-unexpected', findReceiverEntry(route, root), {
+        sentence: `${options.deadMan} goes to ${route.receiver}, which has no webhook.`,
+        why: 'People are unlikely to notice that a routine message has stopped arriving.',
+        remedy:
+          "Use `webhook_configs` to send the alert to a service that detects its absence: the relay, another watchdog, Healthchecks or Dead Man's Snitch.",
+      }),
+    )
+  }
+  if (route.muteTimeIntervals.length + route.activeTimeIntervals.length > 0) {
+    findings.push(
+      buildConfigFinding(
+        'error',
+        'watchdog-muted',
+        route.entry.get(route.muteTimeIntervals.length > 0 ? 'mute_time_intervals' : 'active_time_intervals'),
+        {
+          sentence: `${options.deadMan} is muted at certain times.`,
+          why: 'While the alert is muted, the dead man’s switch either raises a false alarm or cannot detect an outage.',
+          remedy: 'Remove the time intervals from the alert’s route.',
+        },
+        'key',
+      ),
+    )
+  }
+  return findings
+}
+
+/** Checks that no other alert can inhibit the always-firing alert. */
+export const checkDeadManInhibition: Check = ({ inhibitions, options }) =>
+  inhibitions
+    .filter(({ target, source }) => {
+      const labels = deadManLabels(options)
+      // If an alert matches both the source and the target of an inhibit rule, it cannot be inhibited by another alert
+      // that also matches both.
+      return allMatch(target, labels) && !(source.length > 0 && allMatch(source, labels))
+    })
+    .map(({ entry, equal }) =>
+      buildConfigFinding(equal.length === 0 ? 'error' : 'warning', 'watchdog-inhibited', entry, {
+        sentence: `This rule may mute ${options.deadMan}.`,
+        why:
+          equal.length === 0
+            ? 'Whenever any alert matches the rule’s source matchers, the heartbeat stops and causes a false alarm.'
+            : `The rule applies if both alerts have the same values for ${equal.join(', ')}, or if neither alert has these labels.`,
+        remedy: `Add alertname!="${options.deadMan}" to the target matchers.`,
+      }),
+    )

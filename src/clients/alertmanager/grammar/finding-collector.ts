@@ -1,0 +1,61 @@
+import type { YamlEntry } from '../entry.ts'
+import { type AlertmanagerFinding, buildConfigFinding, type FindingCode } from '../finding.ts'
+
+/**
+ * A setting that requires a minimum Alertmanager version. `rejectedByOlderVersions` is true if older versions reject the file.
+ */
+export type VersionRequirement = {
+  readonly entry: YamlEntry
+  readonly version: string
+  readonly rejectedByOlderVersions: boolean
+}
+
+export const FILE_REJECTED = 'Alertmanager rejects the whole file.'
+
+/** Collects findings and version requirements while a file is validated. */
+export class FindingCollector {
+  readonly findings: AlertmanagerFinding[] = []
+  readonly needs: VersionRequirement[] = []
+  readonly root: YamlEntry
+
+  constructor(root: YamlEntry) {
+    this.root = root
+  }
+
+  addError(
+    entry: YamlEntry,
+    code: FindingCode,
+    sentence: string,
+    remedy: string,
+    at: AlertmanagerFinding['at'] = 'value',
+  ): void {
+    this.findings.push(buildConfigFinding('error', code, entry, { sentence, why: FILE_REJECTED, remedy }, at))
+  }
+
+  /**
+   * Records a setting that older versions accept but that would prevent Alertmanager from starting after an upgrade.
+   */
+  warnRejectedSince(entry: YamlEntry, version: string, sentence: string, remedy: string): void {
+    const why = `Alertmanager ${version} and newer reject the whole file.`
+    this.findings.push(buildConfigFinding('warning', 'newer-refuses', entry, { sentence, why, remedy }))
+  }
+
+  requireVersion(entry: YamlEntry, version: string, rejectedByOlderVersions = true): void {
+    this.needs.push({ entry, version, rejectedByOlderVersions })
+  }
+}
+
+/** Reports whether the key has a value. An empty string counts as no value. */
+export function hasValue(entry: YamlEntry, key: string): boolean {
+  const { value } = entry.get(key)
+  return value !== undefined && value !== null && entry.get(key).text() !== ''
+}
+
+/** Returns the name of an entry for use in messages, such as "`group_wait`" or "An entry of `webhook_configs`". */
+export function entryDisplayName({ path }: YamlEntry): string {
+  const last = path.at(-1)
+  if (last === undefined) return 'The file'
+  if (typeof last === 'string') return `\`${last}\``
+  const list = path.findLast((step) => typeof step === 'string')
+  return `An entry of \`${list}\``
+}

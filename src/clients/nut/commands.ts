@@ -1,0 +1,108 @@
+import type { Clock } from '../../ports/clock.ts'
+import type { UpsCommandResult } from '../../ports/ups.ts'
+import { NutConnection } from './connection.ts'
+import type { NutOutcome } from './protocol.ts'
+import type { NutUpsSettings } from './settings.ts'
+
+const TRACKING_POLL_INTERVAL_MS = 500
+const TRACKING_TIMEOUT_MS = 15_000
+
+/** Runs `ask` on a new connection and closes the connection afterwards. */
+async function withConnection<T>(
+  unit: NutUpsSettings,
+  timeoutMs: number,
+  action: (connection: NutConnection) => Promise<NutOutcome<T>>,
+): Promise<NutOutcome<T>> {
+  const opened = await NutConnection.open(unit, timeoutMs)
+  if (!opened.ok) return opened
+  const outcome = await action(opened.value)
+  opened.value.close()
+  return outcome
+}
+
+export function listCommands(unit: NutUpsSettings, timeoutMs: number): Promise<NutOutcome<readonly string[]>> {
+  return withConnection(unit, timeoutMs, async (connection) => {
+    const rows = await connection.list('CMD', unit.upsName)
+    return rows.ok ? { ok: true, value: rows.value.map(([, , name = '']) => name) } : rows
+  })
+}
+
+/**
+ * Runs a NUT instant command and polls its status until the driver accepts it, because upsd's response only means that
+ * the command was forwarded.
+ */
+export function runCommand(
+  unit: NutUpsSettings,
+  command: string,
+  clock: Clock,
+  timeoutMs: number,
+): Promise<UpsCommandResult> {
+  return sendTracked(unit, ['INSTCMD', unit.upsName, command], command, clock, timeoutMs)
+}
+
+/** Sets a writable variable such as `battery.charge.low`, and tracks the change until the driver accepts it. */
+export function setVariable(
+  unit: NutUpsSettings,
+  { variable, value }: { readonly variable: string; readonly value: string },
+  clock: Clock,
+  timeoutMs: number,
+): Promise<UpsCommandResult> {
+  const words = ['SET', 'VAR', unit.upsName, variable, value]
+  return sendTracked(unit, words, `${variable} = ${value}`, clock, timeoutMs)
+}
+
+/**
+ * Sets the forced shutdown (FSD) flag, which shuts down every client of the UPS. It requires the PRIMARY role, which is
+ * called MASTER before NUT 2.8.
+ */
+export async function forceShutdown(unit: NutUpsSettings, timeoutMs: number): Promise<UpsCommandResult> {
+  const outcome = await withConnection(unit, timeoutMs, async (connection) => {
+    const primary = await connection.ask('PRIMARY', unit.upsName)
+    const isLegacyServer = !primary.ok && primary.code === 'not-supported'
+    const granted = isLegacyServer ? await connection.ask('MASTER', unit.upsName) : primary
+    return granted.ok ? connection.ask('FSD', unit.upsName) : granted
+  })
+  if (!outcome.ok) return outcome
+  return {
+    ok: true,
+    code: 'done',
+    sentence: `Forced shutdown is set on ${unit.name}: all its clients will shut down now.`,
+  }
+}
+
+async function sendTracked(
+  unit: NutUpsSettings,
+  words: readonly string[],
+  description: string,
+  clock: Clock,
+  timeoutMs: number,
+): Promise<UpsCommandResult> {
+  const outcome = await withConnection(unit, timeoutMs, async (connection): Promise<NutOutcome<string>> => {
+    const trackingResponse = await connection.ask('SET', 'TRACKING', 'ON')
+    const response = await connection.ask(...words)
+    if (!response.ok) return response
+    const id = trackingResponse.ok && response.value[1] === 'TRACKING' ? response.value[2] : undefined
+    return id === undefined ? { ok: true, value: 'SENT' } : pollTracking(connection, id, clock)
+  })
+  if (!outcome.ok) return outcome
+  if (outcome.value === 'SUCCESS') return { ok: true, code: 'done', sentence: `${unit.name} accepted ${description}.` }
+  if (outcome.value === 'SENT' || outcome.value === 'PENDING') {
+    return {
+      ok: true,
+      code: 'sent',
+      sentence: `${description} was sent to ${unit.name}, which has not confirmed it yet.`,
+    }
+  }
+  return { ok: false, code: 'refused', sentence: `${unit.name} rejected ${description}: ${outcome.value}.` }
+}
+
+async function pollTracking(connection: NutConnection, id: string, clock: Clock): Promise<NutOutcome<string>> {
+  const deadlineMs = clock.now().monoMs + TRACKING_TIMEOUT_MS
+  for (;;) {
+    const response = await connection.ask('GET', 'TRACKING', id)
+    if (!response.ok) return response
+    const state = response.value.join(' ')
+    if (state !== 'PENDING' || clock.now().monoMs >= deadlineMs) return { ok: true, value: state }
+    await clock.sleep(TRACKING_POLL_INTERVAL_MS)
+  }
+}

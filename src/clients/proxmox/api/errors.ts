@@ -1,0 +1,87 @@
+import type { ApiFailure } from '../../../core/cluster/types.ts'
+import { parseJsonObject } from '../../../core/json.ts'
+import type { RawResponse } from './connection.ts'
+
+/** An error response from the API. Callers prefix its message with the endpoint's name. */
+export type ErrorResponse = { readonly code: ApiFailure; readonly sentence: string }
+
+const MAX_MESSAGE_LENGTH = 300
+
+/**
+ * Classifies a response other than 200. pveproxy puts the error text into the reason phrase and, in most versions, into
+ * `message`. Parameter errors are in `errors`. Secrets are redacted from the text.
+ */
+export function classifyErrorResponse(
+  response: RawResponse,
+  method: 'GET' | 'POST' | 'PUT' | 'DELETE',
+  redact: (text: string) => string,
+): ErrorResponse {
+  const { status } = response
+  // Secrets are redacted before truncation, because a partial secret would no longer be recognized.
+  const detail = sanitizeText(redact(extractErrorText(response)))
+  if (status === 401) return errorResponse('unauthorized', 'rejected the credentials', detail)
+  if (status === 403) return parseForbiddenError(detail)
+  if (status === 404 || status === 501) return errorResponse('not-supported', 'does not support this API call', detail)
+  // AnyEvent::HTTP uses these codes when pveproxy cannot reach the node or pvedaemon to which it forwards the call.
+  if (status >= 595 && status <= 599) return errorResponse('peer-unreachable', 'could not forward the request', detail)
+  if (status >= 300 && status < 400) {
+    return errorResponse(
+      'malformed-answer',
+      `returned a redirect (${status}), so this is not the address of a Proxmox API`,
+      '',
+    )
+  }
+  if (status >= 400 && status < 500) return errorResponse('rejected', `rejected the request (${status})`, detail)
+  if (status >= 500) return classifyServerError(status, detail, method)
+  return errorResponse('malformed-answer', `returned status ${status}, which the Proxmox API never uses`, detail)
+}
+
+/** Parses `Permission check failed (/nodes/pve1, Sys.Modify)`, which may also list two privileges separated by `|`. */
+function parseForbiddenError(detail: string): ErrorResponse {
+  const [, path, privileges] = /\((\/[^,)]*),\s*([A-Za-z.|, ]+)\)/.exec(detail) ?? []
+  if (path === undefined || privileges === undefined) return errorResponse('forbidden', 'denied the request', detail)
+  const requiredPrivileges = privileges.split(/[|,\s]+/).filter((privilege) => privilege !== '')
+  return {
+    code: 'forbidden',
+    sentence: `denied the request: this API call needs ${requiredPrivileges.join(' or ')} on ${path}`,
+  }
+}
+
+function classifyServerError(status: number, detail: string, method: 'GET' | 'POST' | 'PUT' | 'DELETE'): ErrorResponse {
+  if (/no quorum|not quorate|cluster not ready/i.test(detail)) {
+    return errorResponse('no-quorum', 'has no quorum', detail)
+  }
+  // pmxcfs is read-only without quorum, and a write then fails with nothing more than "permission denied".
+  if (method !== 'GET' && /permission denied/i.test(detail)) {
+    return errorResponse('no-quorum', 'could not save the change, probably because it has no quorum', detail)
+  }
+  if (/binary not installed|not (?:fully )?initiali[sz]ed|rados_connect failed - No such file/i.test(detail)) {
+    return errorResponse('not-supported', 'does not have this feature', detail)
+  }
+  if (/migrated to rules/i.test(detail)) return errorResponse('not-supported', 'no longer has this feature', detail)
+  if (/hostname lookup .* failed|no such (?:cluster )?node|Configuration file .* does not exist/i.test(detail)) {
+    return errorResponse('not-found', 'cannot find the node or guest', detail)
+  }
+  return errorResponse('server-error', `returned status ${status}`, detail)
+}
+
+function errorResponse(code: ApiFailure, sentence: string, detail: string): ErrorResponse {
+  return { code, sentence: detail === '' ? sentence : `${sentence}: ${detail}` }
+}
+
+function extractErrorText({ reason, text }: RawResponse): string {
+  const body = parseJsonObject(text)
+  const message = typeof body?.message === 'string' ? body.message : reason
+  const errors = body?.errors
+  const details =
+    typeof errors === 'object' && errors !== null
+      ? Object.entries(errors).map(([name, error]) => `${name}: ${String(error)}`)
+      : []
+  return [message, ...details].join('; ')
+}
+
+/** Reduces untrusted text to a single line of limited length without control characters. */
+export function sanitizeText(text: string): string {
+  const line = text.replace(/[\p{Cc}\s]+/gu, ' ').replace(/^[\s;]+|[\s;]+$/g, '')
+  return line.length > MAX_MESSAGE_LENGTH ? `${line.slice(0, MAX_MESSAGE_LENGTH)}...` : line
+}

@@ -1,0 +1,204 @@
+import { formatDurationText } from '../../../core/format.ts'
+import { failure } from '../../../core/result.ts'
+import type { ClusterAction, ClusterActionByKind } from '../../../core/state/features/cluster-actions.ts'
+import { elapsedMs } from '../../../core/time.ts'
+import type { ApiOutcome, TaskOutcome } from '../../../ports/cluster.ts'
+import type { ClusterActionOutcome } from '../../../ports/write-access.ts'
+import type { ApiRequest } from '../api/request.ts'
+import { readTaskStatus } from '../reading/task-status.ts'
+import type { ClusterClient } from './cluster-client.ts'
+import { explainTask } from './queries.ts'
+
+/** The timeout for starting a guest. pvedaemon itself allows several minutes for a VM with a lot of memory. */
+const GUEST_START_TIMEOUT_MS = 600_000
+/** The extra time to wait after the shutdown timeout of a guest. */
+const GUEST_STOP_MARGIN_MS = 60_000
+/** This is the longest migration timeout that can be configured. The caller's signal ends the wait sooner. */
+const MIGRATION_TIMEOUT_MS = 86_400_000
+
+/** Performs an action through the API, and waits for its task if it starts one. */
+export async function performAction(
+  cluster: ClusterClient,
+  action: ClusterAction,
+  signal?: AbortSignal,
+): Promise<ClusterActionOutcome> {
+  const send = async (requests: readonly ApiRequest[], node?: string): Promise<ClusterActionOutcome> => {
+    for (const request of requests) {
+      const outcome = await sendWriteRequest(cluster, node, request, signal)
+      if (!outcome.ok) return outcome
+    }
+    return { ok: true, value: undefined }
+  }
+  switch (action.do) {
+    case 'quiet-ha':
+    case 'arm-ha':
+      return (action.method === 'disarm' ? checkDisarmSupport(cluster) : undefined) ?? send(buildHaRequests(action))
+    case 'ceph-flags':
+      return send(action.flags.map((flag) => put('/cluster/ceph/flags/{flag}', { flag, value: action.set ? 1 : 0 })))
+    case 'start-guest':
+    case 'stop-guest':
+      return startOrStopGuest(cluster, action, signal)
+    case 'migrate-guest':
+      return migrateGuest(cluster, action, signal)
+    // The shutdown request is sent to the node's own endpoint first, because that works without quorum.
+    case 'shutdown-node':
+      return send([post('/nodes/{node}/status', { node: action.node, command: 'shutdown' })], action.node)
+    // The target node is off, so another node is asked to send the Wake-on-LAN packet.
+    case 'wake':
+      return send([post('/nodes/{node}/wakeonlan', { node: action.node })])
+    case 'replicate':
+      return send(
+        [post('/nodes/{node}/replication/{id}/schedule_now', { node: action.node, id: action.job })],
+        action.node,
+      )
+  }
+}
+
+/**
+ * Returns a failure if any node is too old to disarm HA, because an old HA manager would ignore the request. The
+ * feature was added in pve-ha-manager 5.1.3, an update within Proxmox VE 9.1, so it is detected by the `fencing` entry
+ * of the HA status (PVE/API2/HA/Status.pm) rather than by version. If the HA status is unknown, the call is attempted
+ * anyway.
+ */
+function checkDisarmSupport(cluster: ClusterClient): ClusterActionOutcome | undefined {
+  const outdatedView = Object.values(cluster.views().views).find(({ ha }) => ha?.value.armed === 'unknown')
+  if (outdatedView === undefined) return undefined
+  const versionSuffix = outdatedView.version === undefined ? '' : ` (Proxmox VE ${outdatedView.version.value.version})`
+  const sentence = `Disarming HA through the API needs pve-ha-manager 5.1.3 or later, which ${outdatedView.node}${versionSuffix} does not have. It is included in Proxmox VE 9.2 and available as an update for 9.1.`
+  return failure('not-supported', sentence)
+}
+
+function buildHaRequests(action: ClusterActionByKind<'quiet-ha' | 'arm-ha'>): readonly ApiRequest[] {
+  if (action.method === 'ignore') {
+    return action.services.map(({ sid, request }) =>
+      put('/cluster/ha/resources/{sid}', { sid, state: action.do === 'quiet-ha' ? 'ignored' : request }),
+    )
+  }
+  if (action.do === 'arm-ha') return [post('/cluster/ha/status/arm-ha')]
+  return [post('/cluster/ha/status/disarm-ha', { 'resource-mode': action.mode ?? 'ignore' })]
+}
+
+/** Starts or stops a guest and waits for the task. Starting a guest that is already running makes the task fail. */
+async function startOrStopGuest(
+  cluster: ClusterClient,
+  action: ClusterActionByKind<'start-guest' | 'stop-guest'>,
+  signal?: AbortSignal,
+): Promise<ClusterActionOutcome> {
+  const { guest, node } = action
+  const [, type, vmid] = /^(qemu|lxc)\/([1-9]\d{2,8})$/.exec(guest) ?? []
+  if (type === undefined) return failure('not-found', `${guest} is not a guest ID such as qemu/100 or lxc/101.`)
+  const sendCommand: GuestCommandSender = (verb, extraParams) => {
+    const request = post(`/nodes/{node}/${type}/{vmid}/status/${verb}`, { node, vmid: Number(vmid), ...extraParams })
+    return sendWriteRequest(cluster, node, request, signal)
+  }
+  const isStart = action.do === 'start-guest'
+  const task = await (isStart ? sendCommand('start') : requestStop(sendCommand, action))
+  if (!task.ok) return task
+  return waitForTask(
+    cluster,
+    String(task.value),
+    isStart ? GUEST_START_TIMEOUT_MS : action.timeoutMs + GUEST_STOP_MARGIN_MS,
+    signal,
+  )
+}
+
+/**
+ * Migrates a guest with `migrate_vm` (qemu-server 9.2.6, pve-container 6.1.10). Replicated disks need
+ * `with-local-disks` too. The caller decides whether other disks may be copied.
+ */
+async function migrateGuest(
+  cluster: ClusterClient,
+  { guest, node, target, timeoutMs }: ClusterActionByKind<'migrate-guest'>,
+  signal?: AbortSignal,
+): Promise<ClusterActionOutcome> {
+  const [type, vmid] = guest.split('/')
+  const modeParams =
+    type === 'lxc' ? { restart: 1, timeout: Math.ceil(timeoutMs / 1_000) } : { online: 1, 'with-local-disks': 1 }
+  const request = post(`/nodes/{node}/${type}/{vmid}/migrate`, { node, vmid: Number(vmid), target, ...modeParams })
+  const task = await sendWriteRequest(cluster, node, request, signal)
+  return task.ok ? waitForTask(cluster, String(task.value), MIGRATION_TIMEOUT_MS, signal) : task
+}
+
+type GuestCommandSender = (
+  verb: 'start' | 'shutdown' | 'stop',
+  extraParams?: ApiRequest['params'],
+) => Promise<ApiOutcome<unknown>>
+
+async function requestStop(
+  sendCommand: GuestCommandSender,
+  { force, timeoutMs }: ClusterActionByKind<'stop-guest'>,
+): Promise<ApiOutcome<unknown>> {
+  if (force !== true)
+    return sendCommand('shutdown', { timeout: Math.max(1, Math.round(timeoutMs / 1_000)), forceStop: 1 })
+  // A pending shutdown task holds the guest's lock. Since Proxmox VE 8.2, `overrule-shutdown` cancels that task before
+  // stopping the guest (PVE/API2/Qemu.pm).
+  const outcome = await sendCommand('stop', { 'overrule-shutdown': 1 })
+  // Versions before Proxmox VE 8.2 reject `overrule-shutdown`, so the request is retried without it.
+  return !outcome.ok && outcome.code === 'rejected' ? sendCommand('stop') : outcome
+}
+
+/** Sends a write request, preferring the endpoint of `node`. */
+export async function sendWriteRequest(
+  cluster: ClusterClient,
+  node: string | undefined,
+  request: ApiRequest,
+  signal?: AbortSignal,
+): Promise<ApiOutcome<unknown>> {
+  const outcome = await cluster.ask('write', node, (endpoint) => endpoint.call(request, { section: 'action', signal }))
+  return outcome.ok ? { ok: true, value: outcome.value.data } : outcome
+}
+
+function post(path: string, params?: ApiRequest['params']): ApiRequest {
+  return { method: 'POST', path, params }
+}
+
+function put(path: string, params: ApiRequest['params']): ApiRequest {
+  return { method: 'PUT', path, params }
+}
+
+const TASK_PATH = '/nodes/{node}/tasks/{upid}/status'
+const TASK_POLL_MS = 1_000
+const MAX_TASK_POLL_MS = 5_000
+
+/**
+ * Polls a task until it ends, first every second and then less often. Failed polls are retried, because the task
+ * continues even if its node is unreachable. After `timeoutMs` the task may still be running. The status of a failed task
+ * includes the reason from its log.
+ */
+export async function waitForTask(
+  cluster: ClusterClient,
+  upid: string,
+  timeoutMs: number,
+  signal?: AbortSignal,
+): Promise<ApiOutcome<TaskOutcome>> {
+  const node = upid.split(':')[1] ?? ''
+  if (!upid.startsWith('UPID:') || node === '') {
+    return failure('malformed-answer', 'The response from the Proxmox API is not a task ID (UPID:...).')
+  }
+  const startedAt = cluster.clock.now()
+  let lastErrorSuffix = ''
+  for (let pauseMs = TASK_POLL_MS; ; pauseMs = Math.min(MAX_TASK_POLL_MS, pauseMs * 1.5)) {
+    const outcome = await cluster.ask('read', node, (endpoint) =>
+      endpoint.call({ method: 'GET', path: TASK_PATH, params: { node, upid } }, { section: 'task-status', signal }),
+    )
+    if (signal?.aborted === true) return failure('aborted', `Stopped waiting for task ${upid}.`)
+    if (outcome.ok) {
+      const taskStatus = readTaskStatus(upid, outcome.value.data)
+      if (taskStatus === undefined) return failure('malformed-answer', `The API returned no status for task ${upid}.`)
+      if (taskStatus !== 'running') {
+        const exitStatus = taskStatus.ok
+          ? taskStatus.exitStatus
+          : await explainTask(cluster, upid, taskStatus.exitStatus, signal)
+        return { ok: true, value: { ...taskStatus, exitStatus } }
+      }
+    } else if (outcome.code === 'forbidden' || outcome.code === 'aborted') return outcome
+    lastErrorSuffix = outcome.ok ? '' : ` The last status check failed: ${outcome.sentence}`
+    if (elapsedMs(startedAt, cluster.clock.now()) >= timeoutMs) {
+      return failure(
+        'timeout',
+        `The task ${upid} did not finish within ${formatDurationText(timeoutMs)} and may still be running.${lastErrorSuffix}`,
+      )
+    }
+    await cluster.clock.sleep(pauseMs, signal)
+  }
+}

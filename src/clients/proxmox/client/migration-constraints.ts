@@ -1,0 +1,101 @@
+import { asRow, asRows, asText } from '../../../core/lenient-parse.ts'
+import { compileHaRules, getAllowedNodes, type HaConfiguration } from '../../../core/placement/ha-rules.ts'
+import { failure } from '../../../core/result.ts'
+import type { MigrationConstraints } from '../../../core/state/features/update-observation.ts'
+import type { ApiOutcome } from '../../../ports/cluster.ts'
+import type { ApiRequest } from '../api/request.ts'
+import { readMigrationConstraints, readVolumes } from '../reading/migration-constraints.ts'
+import type { ClusterClient } from './cluster-client.ts'
+
+type ApiGetter = (path: string, params?: ApiRequest['params']) => Promise<ApiOutcome<{ readonly data: unknown }>>
+
+/**
+ * Finds out where a guest such as `qemu/100` can be migrated. It needs VM.Migrate, and fails while the guest is locked.
+ */
+export async function fetchMigrationConstraints(
+  cluster: ClusterClient,
+  guest: string,
+  node: string,
+  signal?: AbortSignal,
+  batch: object = {},
+): Promise<ApiOutcome<MigrationConstraints>> {
+  const [type = '', vmid] = guest.split('/')
+  const get: ApiGetter = (path, params) =>
+    cluster.ask('read', node, (endpoint) =>
+      endpoint.call({ method: 'GET', path, params }, { section: 'action', signal }),
+    )
+  const params = { node, vmid: Number(vmid) }
+  const config = await get(`/nodes/{node}/${type}/{vmid}/config`, { ...params, current: 1 })
+  if (!config.ok) return config
+  const precheck = await get(`/nodes/{node}/${type}/{vmid}/migrate`, params)
+  if (!precheck.ok && (type !== 'lxc' || precheck.code !== 'not-supported')) return precheck
+  const constraints = readMigrationConstraints(config.value.data, precheck.ok ? precheck.value.data : {})
+  if (constraints === undefined)
+    return failure('malformed-answer', `The settings of ${guest} have an unexpected format.`)
+  const extraConfigs =
+    type === 'lxc'
+      ? await fetchPendingAndSnapshotConfigs(get, params, config.value.data)
+      : NO_PENDING_OR_SNAPSHOT_CONFIGS
+  if (!extraConfigs.ok) return extraConfigs
+  const { pending, snapshots } = extraConfigs.value
+  const volumes = readVolumes(type, [config.value.data, pending], snapshots, precheck.ok ? precheck.value.data : {})
+  const storages = [...new Set([...constraints.storages, ...volumes.map(({ storage }) => storage)])]
+  const allowedNodes = await fetchAllowedNodes(withBatchCache(batch, get), `${type === 'lxc' ? 'ct' : 'vm'}:${vmid}`)
+  return allowedNodes.ok
+    ? { ok: true, value: { ...constraints, storages, volumes, haAllowedNodes: allowedNodes.value } }
+    : allowedNodes
+}
+
+type PendingAndSnapshotConfigs = ApiOutcome<{ readonly pending?: unknown; readonly snapshots: readonly unknown[] }>
+const NO_PENDING_OR_SNAPSHOT_CONFIGS: PendingAndSnapshotConfigs = { ok: true, value: { snapshots: [] } }
+
+/** Reads the pending changes and each snapshot of a container, because its migration precheck does not list volumes. */
+async function fetchPendingAndSnapshotConfigs(
+  get: ApiGetter,
+  params: ApiRequest['params'],
+  current: unknown,
+): Promise<PendingAndSnapshotConfigs> {
+  const path = '/nodes/{node}/lxc/{vmid}/config'
+  const pending = await get(path, params)
+  if (!pending.ok) return pending
+  const snapshotList = await get('/nodes/{node}/lxc/{vmid}/snapshot', params)
+  if (!snapshotList.ok && snapshotList.code !== 'not-supported') return snapshotList
+  // If snapshots cannot be listed, the configuration still names its parent snapshot.
+  const names = snapshotList.ok
+    ? (asRows(snapshotList.value.data) ?? []).map(({ name }) => name)
+    : [asRow(current)?.parent]
+  const snapshots: unknown[] = []
+  for (const snapshot of names.map(asText).filter((name) => name !== '' && name !== 'current')) {
+    const config = await get(path, { ...params, snapshot })
+    if (!config.ok) return config
+    snapshots.push(config.value.data)
+  }
+  return { ok: true, value: { pending: pending.value.data, snapshots } }
+}
+
+const responseCacheByBatch = new WeakMap<object, Map<string, ReturnType<ApiGetter>>>()
+
+/**
+ * Caches responses for a batch of guests, because the HA rules cover the whole cluster and need to be fetched only
+ * once.
+ */
+function withBatchCache(batch: object, get: ApiGetter): ApiGetter {
+  const responses = responseCacheByBatch.get(batch) ?? new Map<string, ReturnType<ApiGetter>>()
+  responseCacheByBatch.set(batch, responses)
+  return (path) => {
+    const response = responses.get(path) ?? get(path)
+    responses.set(path, response)
+    return response
+  }
+}
+
+async function fetchAllowedNodes(get: ApiGetter, sid: string): Promise<ApiOutcome<readonly string[] | undefined>> {
+  const toAllowedNodes = (configuration: HaConfiguration) =>
+    ({ ok: true, value: getAllowedNodes(compileHaRules(configuration).get(sid)) }) as const
+  const rules = await get('/cluster/ha/rules')
+  if (rules.ok) return toAllowedNodes({ rules: rules.value.data })
+  if (rules.code !== 'not-supported') return rules
+  const [resources, groups] = await Promise.all([get('/cluster/ha/resources'), get('/cluster/ha/groups')])
+  if (!resources.ok) return resources
+  return groups.ok ? toAllowedNodes({ resources: resources.value.data, groups: groups.value.data }) : groups
+}

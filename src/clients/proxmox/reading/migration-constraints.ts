@@ -1,0 +1,111 @@
+import { asBoolean, asRow, asRows, asText, parsePropertyString, type Row } from '../../../core/lenient-parse.ts'
+import { listContainerNodeDependencies } from '../../../core/placement/guest-needs.ts'
+import type { MigrationConstraints, Volume } from '../../../core/state/features/update-observation.ts'
+import { readGuestConfig } from './guest-config.ts'
+
+/**
+ * Parses a guest's configuration and `GET .../migrate` (`migrate_vm_precondition` in qemu-server 9.2.6 and
+ * pve-container 6.1.10). For a container, that precheck covers only HA rules and is missing in older versions.
+ */
+export function readMigrationConstraints(config: unknown, precheck: unknown): MigrationConstraints | undefined {
+  const [rawConfig, check, guestConfig] = [asRow(config), asRow(precheck), readGuestConfig(config)]
+  if (rawConfig === undefined || check === undefined || guestConfig === undefined) return undefined
+  const disks = asRows(check.local_disks) ?? []
+  const unused = Object.entries(rawConfig).flatMap(([key, value]) => (/^unused\d+$/.test(key) ? [value] : []))
+  const volumes = [...disks.map(({ volid }) => volid), ...unused]
+  const storages = volumes.flatMap((volume) => /^([\w.-]+):/.exec(asText(volume))?.[1] ?? [])
+  // `not_allowed_nodes` also contains the allowed nodes, each with an empty object as its value.
+  const disallowedNodes = Object.entries(asRow(check.not_allowed_nodes ?? check['not-allowed-nodes']) ?? {})
+  return {
+    ties: [
+      ...listDeviceBlockers(check),
+      ...disks.flatMap(listDiskBlockers),
+      ...listContainerNodeDependencies(rawConfig),
+    ],
+    storages: [...new Set([...(guestConfig.storages ?? []), ...storages])],
+    exclusionReasons: Object.fromEntries(
+      disallowedNodes.flatMap(([node, reasons]) =>
+        listTargetNodeBlockers(asRow(reasons) ?? {}).map((blocker) => [node, blocker]),
+      ),
+    ),
+  }
+}
+
+const VOLUME_KEY_PATTERN = /^(?:(?:ide|sata|scsi|virtio|efidisk|tpmstate|mp|unused)\d+|rootfs)$/
+
+/**
+ * Lists the volumes of a guest. `configs` holds its current and pending configuration. For a VM, the migration precheck
+ * lists the volumes of snapshots and pending changes. For a container, the caller must pass those configurations.
+ */
+export function readVolumes(
+  type: string,
+  configs: readonly unknown[],
+  snapshots: readonly unknown[],
+  precheck: unknown,
+): readonly Volume[] {
+  const volumes = new Map<string, Volume>()
+  const addVolume = (id: string, hasSnapshot: boolean, replicate: unknown) => {
+    // A pending value such as `local:8` only requests a new volume of that size.
+    const [, storage, name = ''] = /^([A-Za-z][\w.-]*):(?![\d.]+$)(.+)$/.exec(id) ?? []
+    if (storage === undefined) return
+    const existing = volumes.get(id)
+    volumes.set(id, {
+      id,
+      storage,
+      content: type === 'lxc' ? 'rootdir' : name.startsWith('iso/') ? 'iso' : 'images',
+      hasSnapshot: hasSnapshot || existing?.hasSnapshot === true,
+      replicates: existing?.replicates ?? asBoolean(replicate ?? 1),
+    })
+  }
+  const addConfigVolumes = (config: unknown, isSnapshot: boolean) => {
+    for (const [key, value] of Object.entries(asRow(config) ?? {})) {
+      if (!VOLUME_KEY_PATTERN.test(key) || (isSnapshot && key.startsWith('unused'))) continue
+      const { file = '', volume = file, replicate } = parsePropertyString(asText(value), 'volume')
+      addVolume(volume, isSnapshot, replicate)
+    }
+  }
+  for (const config of configs) addConfigVolumes(config, false)
+  for (const config of snapshots) addConfigVolumes(config, true)
+  for (const disk of asRows(asRow(precheck)?.local_disks) ?? []) {
+    const isExempt = asBoolean(disk.is_vmstate) || asBoolean(disk.cdrom)
+    addVolume(asText(disk.volid), !isExempt && asRow(disk.referenced_in_snapshot) !== undefined, disk.replicate)
+  }
+  return [...volumes.values()]
+}
+
+function toStringList(value: unknown): readonly string[] {
+  return Array.isArray(value) ? value.map(asText) : []
+}
+
+/**
+ * Lists the devices that prevent migration. A mapped device can be live-migrated only if its mapping allows it
+ * (`prepare` in PVE/QemuMigrate.pm).
+ */
+function listDeviceBlockers(check: Row): readonly string[] {
+  const info = asRow(check['mapped-resource-info']) ?? {}
+  const mapped = toStringList(check['mapped-resources']).filter(
+    (key) => !asBoolean(asRow(info[key])?.['live-migration']),
+  )
+  return [...toStringList(check.local_resources), ...mapped].map((key) => `local device ${key}`)
+}
+
+function listDiskBlockers(disk: Row): readonly string[] {
+  const volume = asText(disk.volid)
+  if (asBoolean(disk.cdrom)) return /vm-\d+-cloudinit/.test(volume) ? [] : [`local CD ${volume}`]
+  return volume.startsWith('/') ? [`host disk ${volume}`] : []
+}
+
+/**
+ * Lists the reasons why a guest cannot migrate to a node. Node affinity is evaluated separately, because the precheck
+ * also rejects lower-priority nodes that HA does use during maintenance.
+ */
+function listTargetNodeBlockers(reasons: Row): readonly string[] {
+  const conflictingResources = (asRows(reasons['blocking-ha-resources']) ?? []).filter(
+    ({ cause }) => cause !== 'node-affinity',
+  )
+  return [
+    ...toStringList(reasons.unavailable_storages).map((storage) => `lacks storage ${storage}`),
+    ...toStringList(reasons['unavailable-resources']).map((device) => `lacks mapped device ${device}`),
+    ...conflictingResources.map(({ sid }) => `runs ${asText(sid)}, which an HA rule keeps on a separate node`),
+  ]
+}

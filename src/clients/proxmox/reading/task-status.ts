@@ -1,0 +1,11 @@
+import { asRow, maybeText } from '../../../core/lenient-parse.ts'
+import type { TaskOutcome } from '../../../ports/cluster.ts'
+
+/** Parses `GET /nodes/{node}/tasks/{upid}/status`. A task that ends with warnings counts as successful. */
+export function readTaskStatus(upid: string, data: unknown): TaskOutcome | 'running' | undefined {
+  const task = asRow(data)
+  if (task?.status === 'running') return 'running'
+  if (task?.status !== 'stopped') return undefined
+  const exitStatus = maybeText(task.exitstatus) ?? 'unknown'
+  return { upid, exitStatus, ok: exitStatus === 'OK' || exitStatus.startsWith('WARNINGS') }
+}

@@ -1,0 +1,125 @@
+import { isRecord } from '../../core/json.ts'
+import type { Configuration } from '../configuration.ts'
+import { arrayOrEmpty } from '../path.ts'
+import { Secret, SecretMissing } from '../secret.ts'
+import { configuredComponents, joinNames, type MachineFacts, type Risk, type RiskRule } from './risk.ts'
+
+const LOOPBACK = /^(?:127(?:\.\d+){3}|\[?::1\]?|\[?::ffff:(?:127\.|7f)[\d.a-f:]*\]?|(?:.+\.)?localhost\.?)$/i
+/** The configuration keys that hold an address to which a secret may be sent. */
+const ADDRESS_KEYS = ['url', 'failUrl', 'webhook', 'server', 'servers', 'base', 'apiUrl', 'peer']
+
+/**
+ * Warns about secrets that are sent unencrypted. Power drivers report this through `secretInClear`. Proxmox is always
+ * contacted over HTTPS, and mail passwords are never sent without TLS.
+ */
+export const plaintextSecretRisk: RiskRule = (configuration, machine) => {
+  const devices = configuration.powerDevices.map(({ name, secretInClear: transport }) => {
+    return { name, way: transport === undefined || isLocalAddress(transport.to, machine) ? undefined : transport }
+  })
+  const others = configuredComponents({ ...configuration, powerDevices: [] }).map(({ name, settings }) => {
+    return { name, way: findPlaintextTransport(expandChannelUrl(settings, machine), machine) }
+  })
+  return [...devices, ...others].flatMap(({ name, way: transport }): Risk[] => {
+    if (transport === undefined) return []
+    const sentence = `The secret for ${name} is sent ${transport.how}: anyone who can intercept the traffic can read it.`
+    return [{ code: 'secret-in-clear', sentence, remedy: transport.remedy }]
+  })
+}
+
+type PlaintextTransport = { readonly how: string; readonly remedy: string }
+
+/** Expands a channel given as a single URL into the equivalent settings. */
+function expandChannelUrl(settings: unknown, { revealSecrets = false, parseUrlSettings }: MachineFacts): unknown {
+  const url = isRecord(settings) && settings.url instanceof Secret ? settings.url : undefined
+  return (revealSecrets && url !== undefined ? parseUrlSettings?.(url) : undefined) ?? settings
+}
+
+function findPlaintextTransport(settings: unknown, machine: MachineFacts): PlaintextTransport | undefined {
+  if (!isRecord(settings)) return undefined
+  const { upsName, server, tls } = settings
+  const isRemote = (address: unknown) => typeof address === 'string' && !isLocalAddress(address, machine)
+  if (upsName !== undefined) {
+    if (tls !== undefined || !containsSecret(settings) || !isRemote(server)) return undefined
+    return { how: 'to upsd without TLS', remedy: 'Configure a certificate in upsd, and set `tls` for this UPS.' }
+  }
+  const addresses = ADDRESS_KEYS.flatMap((key) => extractUrls(settings[key], machine))
+  // The signing secret is never transmitted.
+  const { signingSecret: _, ...transmittedSettings } = settings
+  if (
+    !containsSecret(transmittedSettings) ||
+    !addresses.some((url) => url.protocol === 'http:' && isRemote(url.hostname))
+  )
+    return undefined
+  return { how: 'over plain HTTP', remedy: 'Use an https:// URL or a local address.' }
+}
+
+function extractUrls(value: unknown, { revealSecrets = false }: MachineFacts): URL[] {
+  if (Array.isArray(value)) return value.flatMap((item) => extractUrls(item, { revealSecrets }))
+  let text = value
+  if (isRevealable(value)) {
+    if (!revealSecrets) return []
+    try {
+      text = value.reveal()
+    } catch (error) {
+      if (!(error instanceof SecretMissing)) throw error
+    }
+  }
+  return typeof text === 'string' && URL.canParse(text) ? [new URL(text)] : []
+}
+
+function isRevealable(value: unknown): value is { reveal(): string } {
+  return typeof (value as { reveal?: unknown } | undefined)?.reveal === 'function'
+}
+
+function containsSecret(settings: unknown): boolean {
+  if (isRevealable(settings)) return true
+  return typeof settings === 'object' && settings !== null && Object.values(settings).some(containsSecret)
+}
+
+/** Reports whether `host` is this machine, so that the traffic cannot be intercepted on the network. */
+function isLocalAddress(host: string, { ownAddresses = [] }: Pick<MachineFacts, 'ownAddresses'>): boolean {
+  return LOOPBACK.test(host) || ownAddresses.includes(host.replace(/^\[|\]$/g, ''))
+}
+
+/**
+ * Returns the port or URL at which other machines can use the read-only API without a login, or undefined if they
+ * cannot.
+ */
+export function unauthenticatedApiLocation({ listen, port, read, url }: Configuration['http']): string | undefined {
+  if (read === 'login') return undefined
+  if (!LOOPBACK.test(listen)) return `port ${port}`
+  return url === undefined || LOOPBACK.test(new URL(url).hostname) ? undefined : url
+}
+
+/** Warns if other machines can read the API without a login, or must send their tokens over plain HTTP. */
+export const exposedApiRisk: RiskRule = ({ http, alerting }: Configuration): Risk[] => {
+  const location = unauthenticatedApiLocation(http)
+  if (LOOPBACK.test(http.listen)) {
+    if (location === undefined) return []
+    const sentence = `Anyone who can reach ${location} (http.url) can read the hosts, outlets and alerts without a login, unless the proxy at that address requires one.`
+    return [
+      { code: 'api-open', sentence, remedy: 'Set `http: { read: login }`, and add a user with `users add NAME`.' },
+    ]
+  }
+  const { hooks, relay, expectations } = alerting
+  const callers = [
+    ...(hooks === undefined ? [] : ['hooks']),
+    ...(relay === undefined ? [] : ['relay']),
+    ...(arrayOrEmpty(expectations).some(containsSecret) ? ['deadman'] : []),
+    ...(http.proxy === undefined ? [] : ['http.proxy']),
+  ]
+  const openApiRisk: Risk = {
+    code: 'api-open',
+    sentence: `Anyone who can reach port ${http.port} on this machine can read the hosts, outlets and alerts without a login (http.listen is ${http.listen}).`,
+    remedy: 'Set `http: { read: login }`, or `http: { listen: 127.0.0.1 }` if only this machine needs access.',
+  }
+  const openApiRisks = location === undefined ? [] : [openApiRisk]
+  if (callers.length === 0 || http.tls !== undefined) return openApiRisks
+  const plaintextRisk: Risk = {
+    code: 'secret-in-clear',
+    sentence: `The secrets for ${joinNames(callers)} are received over plain HTTP: anyone who can intercept the traffic can read them.`,
+    remedy:
+      'Set `http.tls`, put a TLS proxy in front of the watchdog and listen on 127.0.0.1, or use a trusted network.',
+  }
+  return [...openApiRisks, plaintextRisk]
+}

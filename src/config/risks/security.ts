@@ -1,0 +1,104 @@
+import { isRecord } from '../../core/json.ts'
+import { arrayOrEmpty } from '../path.ts'
+import { collectSecrets, findSecretProblem, type Secret, SecretMissing } from '../secret.ts'
+import { configuredComponents, type Risk, type RiskRule } from './risk.ts'
+
+const WORLD_WRITABLE_BIT = 0o002
+const WORLD_READABLE_BIT = 0o004
+
+export const unverifiedTlsRisk: RiskRule = (configuration) => {
+  return configuredComponents(configuration).flatMap(({ name, settings }): Risk[] => {
+    if (collectSecrets(settings).length === 0 || !skipsVerification(settings)) return []
+    return [
+      {
+        code: 'tls-unverified',
+        sentence: `The secret for ${name} could be sent to an impostor, because the server’s certificate is not verified.`,
+        remedy: 'Pin the server’s certificate, or configure the CA that signed it.',
+      },
+    ]
+  })
+}
+
+/** Detects `tls: { verify: false }` and the fence agents' `ssl_insecure` option. */
+function skipsVerification(settings: unknown): boolean {
+  if (!isRecord(settings)) return false
+  if (arrayOrEmpty(settings.endpoints).some(skipsVerification)) return true
+  if (isRecord(settings.tls) && settings.tls.verify === false) return true
+  const options = isRecord(settings.options) ? settings.options : {}
+  return ['ssl_insecure', 'ssl-insecure'].some((key) => ['1', 'true', 'yes', 'on'].includes(String(options[key])))
+}
+
+export const missingSecretRisk: RiskRule = (configuration, { revealSecrets = false }) => {
+  if (!revealSecrets) return []
+  return configuredComponents(configuration).flatMap(({ name, settings }) =>
+    collectSecrets(settings).flatMap(({ path, secret }): Risk[] => {
+      try {
+        secret.reveal()
+        return []
+      } catch (error) {
+        if (!(error instanceof SecretMissing)) throw error
+        const sentence = `The ${path} of ${name} is missing: ${error.message}.`
+        const envHint = 'env' in secret.source ? ` as a line \`${secret.source.env}=...\`, without \`export\`` : ''
+        const remedy = `Set it on the watchdog’s machine, in the systemd unit or its environment file${envHint}.`
+        return [{ code: 'secret-missing', sentence, remedy }]
+      }
+    }),
+  )
+}
+
+/**
+ * Warns about invalid characters and stray whitespace in secrets, which would otherwise only show up as a failed login.
+ */
+export const malformedSecretRisk: RiskRule = (configuration, { revealSecrets = false }) => {
+  if (!revealSecrets) return []
+  return configuredComponents(configuration).flatMap(({ name, settings }) =>
+    collectSecrets(settings).flatMap(({ path, secret }): Risk[] => {
+      const problem = inspectSecret(secret)
+      if (problem === undefined) return []
+      const sourceName = 'env' in secret.source ? secret.source.env : secret.source.file
+      return [
+        {
+          code: problem.isUsable ? 'secret-blank' : 'secret-unusable',
+          sentence: `The ${path} of ${name} in ${sourceName} ${problem.words}.`,
+          remedy: problem.remedy,
+        },
+      ]
+    }),
+  )
+}
+
+function inspectSecret(secret: Secret): ReturnType<typeof findSecretProblem> {
+  try {
+    return findSecretProblem(secret.reveal(), secret.form)
+  } catch (error) {
+    if (error instanceof SecretMissing) return undefined
+    throw error
+  }
+}
+
+export const worldReadableSecretRisk: RiskRule = (configuration, { fileMode }) => {
+  const files = configuredComponents(configuration).flatMap(({ settings }) =>
+    collectSecrets(settings).flatMap(({ secret }) => ('file' in secret.source ? [secret.source.file] : [])),
+  )
+  return [...new Set(files)].flatMap((file): Risk[] => {
+    if (((fileMode?.(file) ?? 0) & WORLD_READABLE_BIT) === 0) return []
+    return [
+      {
+        code: 'secret-readable',
+        sentence: `The secret in ${file} can be read by every user on this machine.`,
+        remedy: `chmod o= ${file}`,
+      },
+    ]
+  })
+}
+
+export const worldWritableConfigRisk: RiskRule = ({ file }, { fileMode }) => {
+  if (file === undefined || ((fileMode?.(file) ?? 0) & WORLD_WRITABLE_BIT) === 0) return []
+  return [
+    {
+      code: 'file-writable',
+      sentence: `Every user on this machine can write to ${file}, and can therefore cut power to hosts and run programs as the watchdog.`,
+      remedy: `chmod o-w ${file}`,
+    },
+  ]
+}

@@ -1,0 +1,170 @@
+import type { Problem } from '../problem.ts'
+import { INVALID_YAML_PREFIX } from '../yaml/error-messages.ts'
+import { candidateEdits, closeBrackets, type Edit, UNBALANCED_MESSAGE } from './edits.ts'
+
+/** The result of checking a text. `readable` is true if the text could be parsed into a document. */
+export type CheckResult = { readonly readable: boolean; readonly problems: readonly Problem[] }
+/** Checks a text. `parse` reports only YAML syntax errors, and `load` reports all problems. */
+export type TextChecker = { parse(text: string): CheckResult; load(text: string): CheckResult }
+
+export type RepairResult = { readonly edits: readonly Edit[]; readonly judged: CheckResult }
+type RepairStep = { readonly edit: Edit; readonly lines: readonly string[]; readonly judged: CheckResult }
+
+const MAX_EDITS = 6
+const SEARCH_LINES_BEFORE_ERROR = 20
+const SEARCH_LINES_AFTER_ERROR = 3
+/** The search parses at most this many characters, which takes a fraction of a second on a small machine. */
+const MAX_PARSED_CHARACTERS = 150_000
+type ParseBudget = { left: number }
+
+/**
+ * Searches for line edits that repair the file, because the YAML parser's own errors rarely help. An edit is accepted
+ * only if it removes problems and adds none. No edits are returned if the text remains invalid YAML.
+ */
+export function repairMistakes(text: string, checker: TextChecker): RepairResult {
+  const initialResult = checker.load(text)
+  const budget = { left: MAX_PARSED_CHARACTERS }
+  const edits: Edit[] = []
+  let lines: readonly string[] = text.split('\n')
+  let judged = initialResult
+  while (edits.length < MAX_EDITS && judged.problems.length > 0) {
+    const step = isValidYaml(judged)
+      ? findStructureFix(lines, judged, checker, budget)
+      : findSyntaxFix(lines, judged, checker, budget)
+    if (step === undefined) break
+    edits.push(step.edit)
+    lines = step.lines
+    judged = step.judged
+  }
+  return isValidYaml(judged) ? { edits, judged } : { edits: [], judged: initialResult }
+}
+
+/** Returns the edit that fixes the YAML syntax of the affected section and leaves the fewest problems in the file. */
+function findSyntaxFix(
+  lines: readonly string[],
+  current: CheckResult,
+  checker: TextChecker,
+  budget: ParseBudget,
+): RepairStep | undefined {
+  const errorLine = firstProblemLine(current)
+  let best: RepairStep | undefined
+  for (const edit of likelyEdits(lines, errorLine - 1)) {
+    if (
+      best !== undefined &&
+      isValidYaml(best.judged) &&
+      Math.abs(edit.index - best.edit.index) > SEARCH_LINES_AFTER_ERROR
+    )
+      break
+    const edited = lines.with(edit.index, edit.line)
+    const [from, to] = findSectionRange(edited, edit.index)
+    const section = edited.slice(from, to).join('\n')
+    if (!consumeBudget(budget, section.length)) break
+    // Check the edited section first, because that is cheaper than loading the whole file and most candidate edits fix
+    // nothing.
+    const sectionResult = checker.parse(section)
+    if (!sectionResult.readable && from + firstProblemLine(sectionResult) <= Math.max(errorLine, edit.index + 1))
+      continue
+    const editedText = edited.join('\n')
+    if (!consumeBudget(budget, 2 * editedText.length)) break
+    const editedResult = checker.load(editedText)
+    const parsesFurther =
+      isValidYaml(editedResult) || firstProblemLine(editedResult) > Math.max(errorLine, edit.index + 1)
+    // Reject the edit if parsing gets no further than before, or if the edited line still has a problem.
+    if (!parsesFurther || editedResult.problems.some(({ line }) => line === edit.index + 1)) continue
+    if (best === undefined || problemScore(editedResult) < problemScore(best.judged))
+      best = { edit, lines: edited, judged: editedResult }
+    if (editedResult.problems.length === 0) break
+  }
+  return best
+}
+
+/**
+ * Yields candidate edits. An unclosed quote or bracket causes an error far below it, while other mistakes are close to
+ * the error.
+ */
+function* likelyEdits(lines: readonly string[], errorLine: number): Generator<Edit> {
+  for (const [index, line] of lines.slice(0, errorLine + 1).entries()) {
+    const closed = closeBrackets(line)
+    if (closed !== line) yield { index, line: closed, words: UNBALANCED_MESSAGE }
+  }
+  const from = Math.min(errorLine + SEARCH_LINES_AFTER_ERROR, lines.length - 1)
+  const order = [errorLine, errorLine - 1]
+  for (let index = from; index >= Math.max(0, errorLine - SEARCH_LINES_BEFORE_ERROR); index -= 1) order.push(index)
+  for (const index of new Set(order)) if (index >= 0) yield* candidateEdits(lines, index)
+}
+
+/** Matches the messages caused by a misplaced or merged line, as opposed to a bad value. */
+const STRUCTURE_ERROR_PATTERN = /is not a known key|is given twice|is required|a (?:list|map)\b/
+const MAX_CANDIDATE_LINES = 8
+
+/**
+ * Looks for an edit to a file that is valid YAML but has the wrong structure, such as a list entry without its dash.
+ */
+function findStructureFix(
+  lines: readonly string[],
+  current: CheckResult,
+  checker: TextChecker,
+  budget: ParseBudget,
+): RepairStep | undefined {
+  const previousKeys = new Set(current.problems.map(problemKey))
+  const structureProblems = current.problems.filter(({ message, value = '', suggestion, replacementLines }) => {
+    const hasSuggestion = suggestion !== undefined || (replacementLines !== undefined && value !== 'a map')
+    return !hasSuggestion && (STRUCTURE_ERROR_PATTERN.test(message) || /\s\S+:/.test(value))
+  })
+  const candidateIndexes = structureProblems.flatMap(({ line }) =>
+    line === undefined ? [] : [line - 1, line - 2, line],
+  )
+  for (const index of [...new Set(candidateIndexes)].slice(0, MAX_CANDIDATE_LINES)) {
+    for (const edit of candidateEdits(lines, index)) {
+      const edited = lines.with(index, edit.line)
+      const editedText = edited.join('\n')
+      if (!consumeBudget(budget, 2 * editedText.length)) return undefined
+      const editedResult = checker.load(editedText)
+      const isBetter =
+        editedResult.problems.length < previousKeys.size &&
+        editedResult.problems.every((problem) => previousKeys.has(problemKey(problem)))
+      // Require that the whole section has no errors, because an earlier error may prevent the rest of it from being
+      // validated.
+      const [from, to] = findSectionRange(edited, index)
+      const isSectionValid = !editedResult.problems.some(({ line = 0 }) => line > from && line <= to)
+      if (editedResult.readable && isBetter && isSectionValid) return { edit, lines: edited, judged: editedResult }
+    }
+  }
+  return undefined
+}
+
+/** Returns the start (inclusive) and end (exclusive) of the top-level section that contains the line. */
+function findSectionRange(lines: readonly string[], index: number): [number, number] {
+  const startsSection = (line: string) => /^[^\s#-]/.test(line)
+  const from = lines.findLastIndex((line, at) => at <= index && startsSection(line))
+  const to = lines.findIndex((line, at) => at > index && startsSection(line))
+  return [Math.max(from, 0), to < 0 ? lines.length : to]
+}
+
+/**
+ * Reports whether an edit reduced the problems in the file. If the file was already valid YAML, the edit must not add a
+ * new problem.
+ */
+export function isImprovement(editedResult: CheckResult, before: CheckResult): boolean {
+  const previousKeys = new Set(before.problems.map(problemKey))
+  return (
+    problemScore(editedResult) < problemScore(before) &&
+    (!isValidYaml(before) || editedResult.problems.every((problem) => previousKeys.has(problemKey(problem))))
+  )
+}
+
+const isValidYaml = ({ problems }: CheckResult) =>
+  !problems.some(({ message }) => message.startsWith(INVALID_YAML_PREFIX))
+const firstProblemLine = ({ problems }: CheckResult) => Math.min(...problems.map(({ line }) => line ?? 1))
+/**
+ * Returns a score for a check result, where lower is better. Invalid YAML scores worst, because its other problems are
+ * still unknown.
+ */
+const problemScore = (result: CheckResult) =>
+  result.problems.length + (isValidYaml(result) ? 0 : 1000 - firstProblemLine(result) / 1000)
+const problemKey = ({ line, message }: Problem) => `${line} ${message}`
+
+function consumeBudget(budget: ParseBudget, characters: number): boolean {
+  budget.left -= characters
+  return budget.left >= 0
+}

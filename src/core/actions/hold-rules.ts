@@ -1,0 +1,255 @@
+import { formatDurationText, formatList } from '../format.ts'
+import { describeRequest, describeRequester, getRequestExpiry, requestsForTarget } from '../power/requests.ts'
+import { activeUpdateRun, findInstallingUpdate } from '../queries/active-update.ts'
+import { isIdle, planNeedsHaDisarmed } from '../queries/plan-progress.ts'
+import {
+  activePowerOutage,
+  findUpsHostPolicy,
+  isAnyUpsOnBattery,
+  isHostOnBattery,
+  upsesInUnknownState,
+} from '../queries/supply.ts'
+import type { PowerRequest, RequestPurpose } from '../state/features/power.ts'
+import { getClusterFeeds, getEffectiveMode, getMeta, getRoundState } from '../state/initial.ts'
+import type { State } from '../state/types.ts'
+import { elapsedMs, type Instant } from '../time.ts'
+
+/** The target of an action, with the facts about it that are not in the state. */
+export type HoldTarget = {
+  readonly cluster?: string
+  /** The Proxmox node on which the action runs. */
+  readonly node?: string
+  /** The host's name in the configuration. It is undefined if no configured host is matched to `node`. */
+  readonly host?: string
+  /** The guest's name in the configuration, if the guest is also monitored as a host. */
+  readonly guestHost?: string
+  /** Whether a patch run may be working on the target. */
+  readonly patching?: boolean
+  /** Whether the action has already been committed, so that a later failure of the state store does not block it. */
+  readonly isCommitted?: boolean
+}
+
+/** A rule that can block an action. The rules are listed in the table in holds.ts. */
+export type HoldRule<Code extends string = string> = {
+  readonly code: Code
+  /** The condition under which the rule applies, as shown in the documentation. */
+  readonly when: string
+  readonly lasting?: boolean
+  /** Returns a message for the user if the rule applies. */
+  readonly check: (state: State, target: HoldTarget, now: Instant) => string | undefined
+}
+
+export const notLeaderRule: HoldRule<'not-leader'> = {
+  code: 'not-leader',
+  when: 'This instance is not the leader.',
+  check: (state) => getRoundState(state).pair?.refusal,
+}
+
+export const storeUnavailableRule = (
+  sentence = 'The watchdog cannot save its state.',
+): HoldRule<'store-unavailable'> => ({
+  code: 'store-unavailable',
+  when: 'The watchdog cannot save its state.',
+  check: (state, { isCommitted }) => (isCommitted || getRoundState(state).storeOk ? undefined : sentence),
+})
+
+export const dryRunRule = (sentence: string): HoldRule<'dry-run'> => ({
+  code: 'dry-run',
+  when: 'The watchdog is in dry-run mode.',
+  check(state) {
+    if (getEffectiveMode(state) === 'act') return undefined
+    const forcedReason = getMeta(state).forcedDryRun
+    if (forcedReason === undefined) return sentence
+    return `${forcedReason} Automatic switching is suspended. Check the outlets, then run proxmox-watchdog resume.`
+  },
+})
+
+/**
+ * A power failure plan that has shut hosts down must also start them again, so the plan keeps the mode that applied
+ * when the power failure began.
+ */
+export const dryRunAtOutageStartRule: HoldRule = {
+  code: 'dry-run',
+  when: 'The watchdog was in dry-run mode when the power failure began.',
+  check: (state) =>
+    (activePowerOutage(state)?.dryRun ?? getEffectiveMode(state) === 'dry-run')
+      ? 'The watchdog is in dry-run mode, so steps are reported but not carried out.'
+      : undefined,
+}
+
+/**
+ * Only the configured mode counts here. Honouring a dry-run that was forced after a loss of state would leave nodes
+ * running on a dying battery.
+ */
+export const dryRunConfiguredRule: HoldRule = {
+  code: 'dry-run',
+  when: 'The configured mode is dry-run.',
+  check: ({ policy }) =>
+    policy.mode === 'dry-run' ? 'The watchdog is in dry-run mode, so no shutdown stage will start.' : undefined,
+}
+
+const REQUEST_DESCRIPTIONS = {
+  operator: 'The host is paused.',
+  maintenance: 'The host is in maintenance.',
+  update: 'The host is being updated.',
+  other: 'Another watchdog feature currently controls the host.',
+}
+type RequestOwner = keyof typeof REQUEST_DESCRIPTIONS
+
+/**
+ * Returns a rule that applies while a pause, maintenance or update forbids cutting the host's power for the purpose
+ * `blocked`.
+ */
+export const hostRequestRule = <Code extends string>(
+  code: Code,
+  owner: Exclude<RequestOwner, 'other'>,
+  blockedPurpose: RequestPurpose,
+): HoldRule<Code> => ({
+  code,
+  when: REQUEST_DESCRIPTIONS[owner],
+  check(state, { host = '*' }, now) {
+    const found = requestsForTarget(state, host).find(
+      ({ purpose, goal, blocks }) => purpose === owner && goal === 'hands-off' && blocks.includes(blockedPurpose),
+    )
+    if (found === undefined) return undefined
+    if (owner === 'update' && activeUpdateRun(state)?.isProof)
+      return `The host is being tested (${describeRequester(found)}).`
+    // An update keeps renewing its request, so the request's expiry time does not indicate how long the update will
+    // take.
+    if (owner === 'update') return `The host is being updated (${describeRequester(found)}).`
+    const expiresAt = getRequestExpiry(found.until)
+    const remaining =
+      expiresAt === undefined ? 'until further notice' : `for another ${formatDurationText(elapsedMs(now, expiresAt))}`
+    const status = owner === 'operator' ? 'Recovery is paused' : 'The host is in maintenance'
+    return `${status} ${remaining} (${describeRequester(found)}).`
+  },
+})
+
+/**
+ * Returns a rule that applies while a power request blocks the purpose `blocked` on any host that the action may
+ * affect.
+ */
+export const blockingRequestRule = (
+  code: string,
+  owner: Exclude<RequestOwner, 'update'>,
+  blockedPurpose: RequestPurpose,
+): HoldRule => ({
+  code,
+  when: REQUEST_DESCRIPTIONS[owner],
+  check(state, target) {
+    const found = listAffectedHosts(state, target)
+      .flatMap((host) => requestsForTarget(state, host))
+      .find((request) => getRequestOwner(request) === owner && request.blocks.includes(blockedPurpose))
+    if (found === undefined) return undefined
+    if (owner === 'other') return `${describeRequest(found)} takes priority.`
+    const subject = found.target === '*' ? 'The watchdog' : found.target
+    return `${subject} is ${owner === 'operator' ? 'paused' : 'in maintenance'} (${describeRequester(found)}).`
+  },
+})
+
+function getRequestOwner({ purpose, goal }: PowerRequest): RequestOwner {
+  return goal === 'hands-off' && (purpose === 'operator' || purpose === 'maintenance') ? purpose : 'other'
+}
+
+/** Returns the hosts that the target may involve. A node without a matched host may be any of the unmatched hosts. */
+function listAffectedHosts(state: State, { node, host, guestHost }: HoldTarget): readonly string[] {
+  const guestHosts = guestHost === undefined ? [] : [guestHost]
+  if (host !== undefined || node === undefined) return [host ?? '*', ...guestHosts]
+  return [
+    node,
+    ...guestHosts,
+    ...Object.values(getClusterFeeds(state).peers).flatMap(({ unmatched = {} }) => Object.keys(unmatched)),
+  ]
+}
+
+/**
+ * Returns a rule that applies while the host installs packages. The rule ignores the update's lease on the host,
+ * because the lease may have expired while the watchdog was down. An operator can override the rule by pausing the
+ * update.
+ */
+export const installingPackagesRule = (scope: 'always' | 'unless-paused'): HoldRule<'updating'> => ({
+  code: 'updating',
+  when:
+    scope === 'always'
+      ? 'The host is installing packages.'
+      : 'The host is installing packages, and the update is not paused.',
+  check(state, { host = '' }) {
+    const run = findInstallingUpdate(state, host)
+    if (run === undefined || (scope === 'unless-paused' && run.paused !== undefined)) return undefined
+    const overrideHint = scope === 'always' ? '' : ' To switch it anyway, first run proxmox-watchdog updates pause.'
+    return `${host} is installing packages, and may not boot again if it loses power now.${overrideHint}`
+  },
+})
+
+/** An update of any host blocks the action, because an update also migrates guests to and from other hosts. */
+export const anyHostUpdateRule: HoldRule = {
+  code: 'updating',
+  when: 'A rolling update is in progress on any host.',
+  check(state) {
+    const update = Object.values(state.requests).find(({ purpose }) => purpose === 'update')
+    return update && `Host ${update.target} is being ${activeUpdateRun(state)?.isProof ? 'tested' : 'updated'}.`
+  },
+}
+
+export const guestPatchingRule = (when: string): HoldRule => ({
+  code: 'guest-patching',
+  when,
+  check: (_, { patching }) => (patching ? 'Guests are being patched.' : undefined),
+})
+
+/**
+ * A power failure lasts from the first second on battery until all hosts and guests are running again. In dry-run mode
+ * nothing was shut down, so the power failure ends as soon as mains power returns.
+ */
+function isPowerFailure(state: State, now: Instant): boolean {
+  return state.policy.ups !== undefined && (isAnyUpsOnBattery(state, now) || activePowerOutage(state)?.dryRun === false)
+}
+
+export const powerFailureRule = (code: string, sentence = 'A power failure is in progress.'): HoldRule => ({
+  code,
+  when: 'A power failure is in progress.',
+  check: (state, _, now) => (isPowerFailure(state, now) ? sentence : undefined),
+})
+
+export const hostPowerFailureRule: HoldRule<'ups-on-battery'> = {
+  code: 'ups-on-battery',
+  when: 'A power failure is in progress. This no longer applies once mains power is restored and the host is back up.',
+  check(state, { host = '' }, now) {
+    if (!isPowerFailure(state, now)) return undefined
+    if (isAnyUpsOnBattery(state, now))
+      return 'The cluster is on battery, so the power failure plan is in control of the hosts.'
+    const outage = activePowerOutage(state)
+    const progress = outage?.hosts[host]
+    if (outage?.phase === 'returning' && (progress === undefined || isIdle(progress))) return undefined
+    return 'The power failure plan is still running and will restart the hosts in order.'
+  },
+}
+
+export const hostOnBatteryRule: HoldRule<'ups-on-battery'> = {
+  code: 'ups-on-battery',
+  when: 'The host is on battery again.',
+  check(state, { host = '' }, now) {
+    const { ups } = state.policy
+    const upsHost = findUpsHostPolicy(ups, host)
+    if (ups === undefined || upsHost === undefined || !isHostOnBattery(state, ups, upsHost, now)) return undefined
+    return `${host} will not be started while it is on battery.`
+  },
+}
+
+export const upsUnknownRule: HoldRule<'ups-unknown'> = {
+  code: 'ups-unknown',
+  when: 'The state of a UPS is unknown.',
+  check(state, _, now) {
+    const names = upsesInUnknownState(state, now)
+    if (names.length === 0) return undefined
+    const responds = names.length === 1 ? 'it responds' : 'they respond'
+    return `The state of UPS ${formatList(names)} is unknown, so a power failure cannot be ruled out until ${responds} or enough time has passed for the batteries to run out.`
+  },
+}
+
+export const haMustStayDisarmedRule: HoldRule = {
+  code: 'power-failure',
+  when: 'The power failure plan may cause the cluster to lose quorum, or is still starting the nodes.',
+  check: (state, { cluster = '' }) =>
+    planNeedsHaDisarmed(state, cluster) ? 'HA will stay disarmed until the power failure is over.' : undefined,
+}

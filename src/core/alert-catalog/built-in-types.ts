@@ -1,0 +1,95 @@
+import type { Instant } from '../time.ts'
+import type { AlertSeverity, Labels } from './types.ts'
+
+/**
+ * The kind of object that an alert is about, which determines its labels. A `target` is either a host or an outlet
+ * without a host, written as `outlet:DEVICE/OUTLET`.
+ */
+export type AlertSubjectKind =
+  | 'host'
+  | 'target'
+  | 'device'
+  | 'outlet'
+  | 'cluster'
+  | 'probe'
+  | 'channel'
+  | 'ups'
+  | 'instance'
+  | 'watchdog'
+  | 'node'
+  | 'guest'
+  /** The alert is raised by a check, which declares the alert's labels itself. */
+  | 'checked'
+
+/** An object in a Proxmox cluster. The subject of its alert is `CLUSTER/NAME`, or just `CLUSTER`. */
+export type ClusterSubjectKind = 'node' | 'guest' | 'guest-or-node' | 'storage' | 'job'
+
+/** The name of an alert that a check raises. src/core/checks/catalog.ts lists them. */
+export type CheckAlertName = `Pve${string}` | `Pbs${string}`
+
+/** The definition of a built-in alert. The reference documentation is generated from these definitions. */
+export type AlertDefinition = {
+  readonly severity: AlertSeverity
+  readonly about: AlertSubjectKind
+  /**
+   * How the alert starts and ends.
+   * - `condition`: it is derived from the state.
+   * - `raised`: an event starts it, and the state ends it.
+   * - `observed`: another component reports when it starts and ends.
+   * - `notice`: it describes a one-time event and is reported once.
+   */
+  readonly kind: 'condition' | 'raised' | 'observed' | 'notice'
+  /** A description of the alert for users. */
+  readonly means: string
+  /** The first thing that an operator should do when the alert fires. */
+  readonly firstStep?: string
+  /** How long the condition must be true before the alert fires. */
+  readonly forMs: number
+  /**
+   * How long the condition must be false before the alert resolves. For a one-time notice, this is the minimum time
+   * between repeats.
+   */
+  readonly keepFiringMs: number
+  /** Disables flap damping, so that every occurrence is reported. This is set for the watchdog's own actions. */
+  readonly everyTime?: boolean
+}
+
+/** The stored state of a built-in alert. Only pending, firing and recently resolved alerts have a record. */
+export type AlertRecord = {
+  /** The key, in the form `NAME/SUBJECT`. */
+  readonly key: string
+  /** The alert name. A record written by another version may have a name that is not in the catalog. */
+  readonly name: string
+  /** The host, device, outlet or other object that the alert is about. It is empty for the watchdog itself. */
+  readonly subject: string
+  /**
+   * The state of the alert. `quiet` means that it resolved recently, and that its record is kept to detect flapping.
+   */
+  readonly state: 'pending' | 'firing' | 'quiet'
+  /** The time when the alert entered this state. */
+  readonly since: Instant
+  /** The time when the condition became false, if the alert has not resolved yet. */
+  readonly overSince?: Instant
+  /**
+   * The alert as it was reported when it fired. Its resolution must carry the same labels, even if the configuration
+   * has changed since.
+   */
+  readonly fired?: {
+    readonly labels: Labels
+    readonly fingerprint: string
+    readonly summary: string
+    readonly startsMs: number
+  }
+  /** True if the alert fired and resolved too often. It then keeps firing until it has been stable for a while. */
+  readonly flapping?: boolean
+  /** The times when the alert recently resolved, newest last. */
+  readonly resolvedAt?: readonly Instant[]
+  /** The last reported status and description of an alert that is raised and cleared explicitly. */
+  readonly raised?: { readonly holds: boolean; readonly sentence: string; readonly labels?: Labels }
+}
+
+/**
+ * The result of evaluating an alert's condition. `unsure` leaves the alert unchanged, for example while the verdict on
+ * a host is not known yet. `ended` resolves it immediately, without the usual delay, because it no longer applies.
+ */
+export type ConditionResult = 'holds' | 'over' | 'ended' | 'unsure'

@@ -1,0 +1,84 @@
+import type { AlertEvent, AlertUpdate, Incident, Labels } from '../../alert-catalog/types.ts'
+import { computeFingerprint } from '../fingerprint.ts'
+import type { MessageAlert } from '../message.ts'
+import { getMatchLabels } from '../routing/matchers.ts'
+
+/**
+ * Alertmanager tracks alert state. It expires alerts that are not resent, has no concept of one-time events, and sends
+ * no resolution for an alert that it never notified about. It expects every client to behave like Prometheus, so this
+ * file follows prometheus/prometheus 3.14.
+ */
+
+/** How often firing alerts are resent. This matches Prometheus's `--rules.alert.resend-delay`. */
+export const ALERT_RESEND_INTERVAL_MS = 60_000
+/** How long resolved alerts keep being resent. This matches `resolvedRetention` in rules/alerting.go. */
+export const RESOLVED_RETENTION_MS = 900_000
+/**
+ * How long a one-time event is presented as a firing alert. Alertmanager flushes a group every `group_interval` (5 min
+ * by default), and drops alerts that have resolved by then.
+ */
+export const ONE_TIME_ALERT_MS = 900_000
+/** The lifetime of a firing alert that will not be resent. */
+const UNREPEATED_ALERT_LIFETIME_MS = 21_600_000
+
+/** The label that distinguishes repeated one-time events. Without it they would look like one ongoing alert. */
+const OCCURRENCE_LABEL = 'watchdog_occurrence'
+
+const STARTING_EVENT_KINDS: readonly AlertEvent['kind'][] = ['firing', 'escalated']
+
+/**
+ * Reports whether an incident is resent periodically. Alerts that came from Alertmanager are not, because they may go
+ * back to the same instance. Resending would keep them firing there after Prometheus resolved them, and the watchdog
+ * would never receive the resolution.
+ */
+export function isResentPeriodically({ source }: Pick<Incident, 'source'>): boolean {
+  return source !== 'alertmanager'
+}
+
+/**
+ * Returns how long Alertmanager should treat an incident as firing, or undefined if the incident's start and end times
+ * apply.
+ */
+export function computeAlertmanagerState(
+  incident: Pick<Incident, 'id' | 'status' | 'source'>,
+  events: readonly AlertEvent[],
+): MessageAlert['state'] {
+  const { id, status } = incident
+  if (!isResentPeriodically(incident))
+    return status === 'firing' ? { isMoment: false, forMs: UNREPEATED_ALERT_LIFETIME_MS } : undefined
+  const hasStartEvent = events.some((event) => event.incident === id && STARTING_EVENT_KINDS.includes(event.kind))
+  const isMoment = status === 'notice' || (status === 'resolved' && hasStartEvent)
+  return isMoment ? { isMoment, forMs: ONE_TIME_ALERT_MS } : undefined
+}
+
+/** Returns the Alertmanager state for an alert that cannot be resent later, because the state store is unavailable. */
+export function stateWithoutResend(status: Incident['status']): MessageAlert['state'] {
+  return status === 'firing' ? { isMoment: false, forMs: UNREPEATED_ALERT_LIFETIME_MS } : undefined
+}
+
+export function withOccurrenceLabel(labels: Labels, occurrence: string): Labels {
+  return { ...labels, [OCCURRENCE_LABEL]: occurrence }
+}
+
+/** Removes the occurrence label from an alert that came back from Alertmanager. Returns undefined if it has none. */
+export function withoutOccurrenceLabel(update: AlertUpdate): AlertUpdate | undefined {
+  const { [OCCURRENCE_LABEL]: occurrence, ...labels } = update.labels
+  return occurrence === undefined ? undefined : { ...update, labels, fingerprint: computeFingerprint(labels) }
+}
+
+/**
+ * Adds the `severity` label, which Alertmanager routes by, if the source (such as a script) provided none. Alerts that
+ * came from Alertmanager are left unchanged, because different labels would create a second alert there.
+ */
+export function withRoutingLabels(incident: Incident): Incident {
+  return isResentPeriodically(incident) ? { ...incident, labels: getMatchLabels(incident) } : incident
+}
+
+/**
+ * Removes the `severity` label, which the watchdog may have added, from an alert that came back from Alertmanager.
+ * Returns undefined if the alert has no such label.
+ */
+export function withoutSeverityLabel(update: AlertUpdate): AlertUpdate | undefined {
+  const { severity, ...labels } = update.labels
+  return severity === undefined ? undefined : { ...update, labels, fingerprint: computeFingerprint(labels) }
+}

@@ -1,0 +1,105 @@
+import type { AlertSeverity, Delivery, Notification } from '../../alert-catalog/types.ts'
+import type { ReceiverPolicy } from '../policy.ts'
+
+/** A channel that should receive a message, and its step in the escalation chain. */
+export type EscalationTarget = { readonly channel: string; readonly step: number }
+
+/**
+ * Returns the channels of the steps `from` to `to`. Each channel appears once, with its earliest step. Channels that
+ * are not configured are skipped.
+ */
+export function listEscalationTargets(
+  receiver: ReceiverPolicy,
+  from: number,
+  to: number,
+  isConfigured: (channel: string) => boolean,
+): readonly EscalationTarget[] {
+  const targets: EscalationTarget[] = []
+  for (let step = from; step <= to; step += 1) {
+    for (const channel of receiver.chain[step] ?? []) {
+      if (isConfigured(channel) && !targets.some((target) => target.channel === channel))
+        targets.push({ channel, step })
+    }
+  }
+  return targets
+}
+
+/**
+ * Returns the last escalation step that is notified immediately, which is normally the first step. Emergencies go to
+ * all steps, as do critical alerts if `criticalAllAtOnce` is set. A resolution goes to all steps that the firing alert
+ * reached.
+ */
+export function lastImmediateEscalationStep(
+  receiver: ReceiverPolicy,
+  severity: AlertSeverity,
+  reachedStep: number,
+): number {
+  const last = receiver.chain.length - 1
+  if (severity === 'emergency') return last
+  if (severity === 'critical' && receiver.criticalAllAtOnce) return last
+  return Math.min(last, Math.max(0, reachedStep))
+}
+
+/** Returns the next escalation step that has a configured channel, or undefined if there is none. */
+export function nextEscalationStep(
+  receiver: ReceiverPolicy | undefined,
+  step: number,
+  isConfigured: (channel: string) => boolean,
+): number | undefined {
+  if (receiver === undefined) return undefined
+  for (let next = step + 1; next < receiver.chain.length; next += 1) {
+    if (receiver.chain[next]?.some(isConfigured)) return next
+  }
+  return undefined
+}
+
+export type EscalationContext = {
+  readonly notification: Notification
+  /** All deliveries that were created for the notification. */
+  readonly deliveries: readonly Delivery[]
+  /** The next escalation step, if there is one. */
+  readonly nextStep: number | undefined
+  /**
+   * Reports whether a channel only forwards to Alertmanager, in which case a delivery does not mean that a person was
+   * notified.
+   */
+  readonly loopsBack: (channel: string) => boolean
+  /** True if a channel of the chain already received these events through another receiver's notification. */
+  readonly elsewhere: boolean
+  /**
+   * True if escalation continues until a person acknowledges the alerts, and a firing alert is still unacknowledged.
+   */
+  readonly awaitsAcknowledgement: boolean
+  /** True if every alert in the notification has been acknowledged. */
+  readonly acknowledged: boolean
+  readonly nowMs: number
+}
+
+export type EscalationAction = 'wait' | 'confirmed' | 'next-step' | 'exhausted'
+
+/** Decides whether an open notification should wait, escalate to the next step, or be closed. */
+export function nextEscalationAction(context: EscalationContext): EscalationAction {
+  const { notification, deliveries, nextStep, loopsBack, nowMs } = context
+  const isDelivered =
+    context.elsewhere || deliveries.some((delivery) => countsAsDelivered(delivery) && !loopsBack(delivery.channel))
+  if (context.acknowledged || (isDelivered && !context.awaitsAcknowledgement)) return 'confirmed'
+  if (nextStep === undefined) return isDelivered || deliveries.some(isDeliveryPending) ? 'wait' : 'exhausted'
+  if (notification.nextStepMs !== undefined && notification.nextStepMs <= nowMs) return 'next-step'
+  const current = deliveries.filter(({ step }) => step === notification.step)
+  const isStepUndelivered = current.every(
+    ({ state, channel }) => state === 'dead' || (loopsBack(channel) && state === 'delivered'),
+  )
+  return isStepUndelivered && current.some(({ state }) => state === 'dead') ? 'next-step' : 'wait'
+}
+
+/**
+ * Reports whether a message was delivered. A dropped message counts too, because the other relay delivered it or it is
+ * no longer needed.
+ */
+export function countsAsDelivered({ state }: Delivery): boolean {
+  return state === 'delivered' || state === 'merged' || state === 'dropped'
+}
+
+export function isDeliveryPending({ state }: Delivery): boolean {
+  return state === 'queued' || state === 'sending'
+}

@@ -1,0 +1,129 @@
+import { formatDurationText, formatList } from '../../format.ts'
+
+/** The checks that make up the watchdog's health. The configuration can exclude some of them. */
+export const HEALTH_CHECK_NAMES = ['rounds', 'store', 'outbox', 'power-devices', 'drill', 'receivers'] as const
+export type HealthCheckName = (typeof HEALTH_CHECK_NAMES)[number]
+
+/**
+ * The inputs of the health checks. All times are in milliseconds, on the same clock as the `nowMs` they are compared
+ * with. Fields for features that are not configured are omitted.
+ */
+export type HealthFacts = {
+  /** The time when this process started or resumed monitoring. Older observations are ignored. */
+  readonly startedMs: number
+  /** `lastFinishedMs` is when the last probe round finished. `lost` counts consecutive rounds that could not start. */
+  readonly rounds?: { readonly intervalMs: number; readonly lastFinishedMs?: number; readonly lost: number }
+  readonly storeWritable: boolean
+  readonly outbox: {
+    /** The creation time of the oldest critical message that no channel has accepted yet. */
+    readonly oldestCriticalMs?: number
+    /** The arrival time of the oldest item that is still in the inbox. */
+    readonly oldestInboxMs?: number
+  }
+  readonly devices: readonly { readonly name: string; readonly unreachableSinceMs?: number }[]
+  readonly drill?: {
+    readonly everyMs: number
+    /** The time when drills were first configured. It is used until the first drill has run. */
+    readonly expectedSinceMs: number
+    readonly last?: { readonly atMs: number; readonly ok: boolean; readonly failed: readonly string[] }
+  }
+  /** Whether any channel would receive an alert. */
+  readonly hasChannels: boolean
+}
+
+/**
+ * The result of the health checks. `well` means that all of them passed. `isStartingUp` means that none failed, but some have
+ * not run since startup. `reasons` are sentences for users and contain no secrets.
+ */
+export type HealthResult = {
+  readonly well: boolean
+  readonly isStartingUp: boolean
+  readonly reasons: readonly string[]
+}
+
+/**
+ * The maximum age of the last probe round, in probe intervals. This allows for one slow round and one skipped round.
+ */
+const MAX_ROUND_AGE_INTERVALS = 3
+const MAX_CRITICAL_DELIVERY_DELAY_MS = 600_000
+const MAX_INBOX_DELAY_MS = 120_000
+const DEVICE_UNREACHABLE_MS = 600_000
+/** The last delivery drill may be this many drill intervals old, so one late drill is tolerated. */
+const MAX_DRILL_AGE_INTERVALS = 2
+
+/** Decides whether the watchdog may report itself as healthy. `counts` lists the checks to run. */
+export function evaluateHealth(
+  facts: HealthFacts,
+  nowMs: number,
+  enabledChecks: readonly HealthCheckName[] = HEALTH_CHECK_NAMES,
+): HealthResult {
+  const reasons = enabledChecks.flatMap((name) => CHECKS[name](facts, nowMs))
+  if (reasons.length > 0) return { well: false, isStartingUp: false, reasons }
+  const isStartingUp =
+    enabledChecks.includes('rounds') && facts.rounds !== undefined && lastRoundMs(facts) === undefined
+  return isStartingUp
+    ? { well: false, isStartingUp, reasons: ['The first probe round since startup has not finished yet.'] }
+    : { well: true, isStartingUp, reasons }
+}
+
+function lastRoundMs({ rounds, startedMs }: HealthFacts): number | undefined {
+  const lastMs = rounds?.lastFinishedMs
+  return lastMs === undefined || lastMs < startedMs ? undefined : lastMs
+}
+
+const CHECKS: Readonly<Record<HealthCheckName, (facts: HealthFacts, nowMs: number) => readonly string[]>> = {
+  rounds: (facts, nowMs) => {
+    const { rounds, startedMs } = facts
+    if (rounds === undefined) return []
+    const lastMs = lastRoundMs(facts)
+    const ageMs = nowMs - (lastMs ?? startedMs)
+    if (ageMs > MAX_ROUND_AGE_INTERVALS * rounds.intervalMs) {
+      const since = lastMs === undefined ? 'since startup' : `for ${formatDurationText(ageMs)}`
+      return [`No probe round has finished ${since}; one is due every ${formatDurationText(rounds.intervalMs)}.`]
+    }
+    // One skipped probe round is harmless, but two in a row mean that a probe is stuck.
+    return rounds.lost > 1 ? [`${rounds.lost} consecutive probe rounds were skipped because a probe is stuck.`] : []
+  },
+  store: ({ storeWritable }) =>
+    storeWritable
+      ? []
+      : ['The state database is not writable: alerts cannot be stored, and no power cycles will be started.'],
+  outbox: ({ outbox }, nowMs) => {
+    const { oldestCriticalMs, oldestInboxMs } = outbox
+    const reasons: string[] = []
+    if (oldestCriticalMs !== undefined && nowMs - oldestCriticalMs > MAX_CRITICAL_DELIVERY_DELAY_MS) {
+      reasons.push(`A critical alert has remained undelivered for ${formatDurationText(nowMs - oldestCriticalMs)}.`)
+    }
+    if (oldestInboxMs !== undefined && nowMs - oldestInboxMs > MAX_INBOX_DELAY_MS) {
+      reasons.push(`Incoming alerts have waited ${formatDurationText(nowMs - oldestInboxMs)} to be processed.`)
+    }
+    return reasons
+  },
+  'power-devices': ({ devices }, nowMs) => {
+    const unreachable = devices.filter(
+      ({ unreachableSinceMs }) =>
+        unreachableSinceMs !== undefined && nowMs - unreachableSinceMs > DEVICE_UNREACHABLE_MS,
+    )
+    if (unreachable.length === 0) return []
+    const names = formatList(unreachable.map(({ name }) => name))
+    const since = Math.min(...unreachable.map(({ unreachableSinceMs = nowMs }) => unreachableSinceMs))
+    const subject = unreachable.length === 1 ? 'The power device' : 'The power devices'
+    const verb = unreachable.length === 1 ? 'has' : 'have'
+    return [`${subject} ${names} ${verb} not responded for ${formatDurationText(nowMs - since)}.`]
+  },
+  drill: ({ drill }, nowMs) => {
+    if (drill === undefined) return []
+    const { last, everyMs, expectedSinceMs } = drill
+    if (last?.ok === false) {
+      const channelSuffix = last.failed.length === 0 ? '' : ` on ${formatList(last.failed)}`
+      return [`The last alert delivery drill, ${formatDurationText(nowMs - last.atMs)} ago, failed${channelSuffix}.`]
+    }
+    const ageMs = nowMs - (last?.atMs ?? expectedSinceMs)
+    if (ageMs <= MAX_DRILL_AGE_INTERVALS * everyMs) return []
+    return [
+      `No alert delivery drill has succeeded for ${formatDurationText(ageMs)}; one is due every ${formatDurationText(everyMs)}.`,
+    ]
+  },
+  receivers: ({ hasChannels }) =>
+    hasChannels ? [] : ['Alerts cannot be sent: no notification channel is configured.'],
+}

@@ -1,0 +1,141 @@
+import type { AlertUpdate } from '../../alert-catalog/types.ts'
+import { elapsedMs, type Instant } from '../../time.ts'
+import { buildMissingHeartbeatAlert, buildUnhealthySenderAlert, hasSameReasons, toResolvedAlert } from './alerts.ts'
+import { BURST_WINDOW_MS, estimatePeriodMs, intervalsAfterGap, withInterval } from './period.ts'
+import type { ExpectedSender, ReceivedHeartbeat, SenderRecord } from './types.ts'
+
+/** The timeout that applies until the sender's interval is known. */
+export const UNKNOWN_PERIOD_TIMEOUT_MS = 900_000
+/** A sender that sends no first heartbeat within this time was probably never configured. */
+export const FIRST_HEARTBEAT_TIMEOUT_MS = 1_800_000
+const DEFAULT_GRACE_PERIODS = 2
+const MIN_DEFAULT_GRACE_MS = 90_000
+const MIN_STARTUP_GRACE_MS = 120_000
+const STARTUP_GRACE_MARGIN_MS = 30_000
+const MAX_PENDING_UPDATES = 32
+
+export function newSenderRecord(name: string, now: Instant): SenderRecord {
+  return { name, since: now, intervalsMs: [], owed: [] }
+}
+
+/** Returns the configured or learned interval in milliseconds, or undefined while it is still being learned. */
+export function getSenderPeriodMs({ everyMs }: ExpectedSender, { intervalsMs }: SenderRecord): number | undefined {
+  return everyMs ?? estimatePeriodMs(intervalsMs)
+}
+
+/**
+ * Returns the timeout after which a sender counts as missing. It runs from the last heartbeat or, if there was none,
+ * from when the sender was first expected.
+ */
+export function heartbeatTimeoutMs(expectation: ExpectedSender, record: SenderRecord): number {
+  const period = getSenderPeriodMs(expectation, record)
+  const { graceMs } = expectation
+  const timeoutMs =
+    period === undefined
+      ? Math.max(UNKNOWN_PERIOD_TIMEOUT_MS, graceMs ?? 0)
+      : period + (graceMs ?? Math.max(DEFAULT_GRACE_PERIODS * period, MIN_DEFAULT_GRACE_MS))
+  return record.last === undefined ? Math.max(FIRST_HEARTBEAT_TIMEOUT_MS, timeoutMs) : timeoutMs
+}
+
+/**
+ * Returns the milliseconds until a sender counts as missing, or a value of 0 or less if it already does. `listeningSince` is
+ * when the watchdog started or resumed listening. Heartbeats may have been lost before then, so every sender gets one
+ * more interval from that time, and at least two minutes.
+ */
+export function msUntilHeartbeatTimeout(
+  expectation: ExpectedSender,
+  record: SenderRecord,
+  listeningSince: Instant,
+  now: Instant,
+): number {
+  const period = getSenderPeriodMs(expectation, record)
+  const grace =
+    period === undefined ? UNKNOWN_PERIOD_TIMEOUT_MS : Math.max(MIN_STARTUP_GRACE_MS, period + STARTUP_GRACE_MARGIN_MS)
+  const silenceMs = elapsedMs(record.last ?? record.since, now)
+  return Math.max(heartbeatTimeoutMs(expectation, record) - silenceMs, grace - elapsedMs(listeningSince, now))
+}
+
+/** Marks a sender as missing if its heartbeat timeout has expired. Returns the same object if nothing changes. */
+export function markMissingIfOverdue(
+  expectation: ExpectedSender,
+  record: SenderRecord,
+  listeningSince: Instant,
+  now: Instant,
+): SenderRecord {
+  if (record.missing !== undefined || msUntilHeartbeatTimeout(expectation, record, listeningSince, now) > 0)
+    return record
+  const silenceMs = elapsedMs(record.last ?? record.since, now)
+  const missing = buildMissingHeartbeatAlert(
+    expectation,
+    record,
+    getSenderPeriodMs(expectation, record),
+    silenceMs,
+    now.wallMs,
+  )
+  return withPendingUpdate({ ...record, missing }, missing)
+}
+
+/** Records a heartbeat. A delayed heartbeat never moves the time of the last heartbeat backwards. */
+export function recordHeartbeat(
+  expectation: ExpectedSender,
+  record: SenderRecord,
+  heartbeat: ReceivedHeartbeat,
+  at: Instant,
+): SenderRecord {
+  const last = record.last !== undefined && elapsedMs(record.last, at) < 0 ? record.last : at
+  const { sender = record.sender } = heartbeat
+  let next: SenderRecord = { ...record, last, ...updateIntervals(record, at), sender }
+  if (next.missing !== undefined) next = withoutAlert(next, 'missing', at.wallMs)
+  if (heartbeat.well) return next.ill === undefined ? next : withoutAlert(next, 'ill', at.wallMs)
+  const ill = buildUnhealthySenderAlert(expectation, next, heartbeat.reasons, next.ill?.startsMs ?? at.wallMs)
+  if (next.ill !== undefined && hasSameReasons(next.ill, ill)) return next
+  return withPendingUpdate({ ...next, ill }, ill)
+}
+
+function updateIntervals(record: SenderRecord, at: Instant): Pick<SenderRecord, 'burst' | 'intervalsMs'> {
+  const { burst, intervalsMs, missing } = record
+  if (burst === undefined) return { burst: at, intervalsMs }
+  const ms = elapsedMs(burst, at)
+  if (ms < BURST_WINDOW_MS) return { burst, intervalsMs }
+  return {
+    burst: at,
+    intervalsMs: missing === undefined ? withInterval(intervalsMs, ms) : intervalsAfterGap(intervalsMs, ms),
+  }
+}
+
+/**
+ * Adjusts a record after the watchdog starts or resumes. Its times move to the monotonic clock of this boot, because
+ * the wall clock may be changed. The interval that spans the downtime is discarded, since the sender did not cause it.
+ */
+export function adjustRecordAfterResume(record: SenderRecord, now: Instant): SenderRecord {
+  const { burst: _, last, ...rest } = record
+  const toCurrentBoot = (at: Instant): Instant => ({
+    wallMs: at.wallMs,
+    bootId: now.bootId,
+    monoMs: now.monoMs - Math.max(0, elapsedMs(at, now)),
+  })
+  return { ...rest, since: toCurrentBoot(record.since), last: last && toCurrentBoot(last) }
+}
+
+/** Resolves all alerts about a heartbeat sender that was removed from the configuration. */
+export function resolveSenderAlerts(record: SenderRecord, nowMs: number): SenderRecord {
+  let next = record
+  if (next.missing !== undefined) next = withoutAlert(next, 'missing', nowMs)
+  if (next.ill !== undefined) next = withoutAlert(next, 'ill', nowMs)
+  return next
+}
+
+/** Removes the given updates from the record once they have been submitted. */
+export function withoutSubmittedUpdates(record: SenderRecord, updates: ReadonlySet<AlertUpdate>): SenderRecord {
+  const owed = record.owed.filter((update) => !updates.has(update))
+  return owed.length === record.owed.length ? record : { ...record, owed }
+}
+
+function withoutAlert(record: SenderRecord, field: 'missing' | 'ill', endsMs: number): SenderRecord {
+  const { [field]: alert, ...rest } = record
+  return alert === undefined ? record : withPendingUpdate(rest, toResolvedAlert(alert, endsMs))
+}
+
+function withPendingUpdate(record: SenderRecord, update: AlertUpdate): SenderRecord {
+  return { ...record, owed: [...record.owed, update].slice(-MAX_PENDING_UPDATES) }
+}

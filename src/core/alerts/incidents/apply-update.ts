@@ -1,0 +1,245 @@
+import type { AlertNote, AlertSource, AlertUpdate, Incident, TimelineEntry } from '../../alert-catalog/types.ts'
+import {
+  describeResolution,
+  getAlertSummary,
+  type IncidentChange,
+  newIncident,
+  severityRank,
+  type TimelineLine,
+} from './incident.ts'
+
+/** The stored incidents for a fingerprint: the one that is firing, and the most recent one in any state. */
+export type StoredIncidents = {
+  readonly firing: Incident | undefined
+  readonly last: Incident | undefined
+  /**
+   * Reports whether a notification was already sent or queued for the incoming notice. This function is called when the
+   * store already holds a newer notice.
+   */
+  readonly wasNotified: () => boolean
+  /** True if alerts are forwarded to an Alertmanager, which may send them back. */
+  readonly canLoopBack?: boolean
+  /** Loads the latest timeline entries of an incident. It is called only when they are needed. */
+  readonly story: (incident: number) => readonly TimelineEntry[]
+}
+
+/**
+ * Applies an alert update to the stored incidents. This is idempotent, because a sender that missed the response may
+ * send its payload again.
+ */
+export function applyAlertUpdate(
+  update: AlertUpdate,
+  stored: StoredIncidents,
+  nowMs: number,
+): readonly IncidentChange[] {
+  const { firing, last } = stored
+  const existing = firing ?? last
+  if (isLoopedBackAlert(update, existing, stored.canLoopBack))
+    return [applyLoopedBackAlert(update, existing, stored.story(existing.id))]
+  switch (update.status) {
+    case 'firing':
+      return applyFiringUpdate(update, firing, last, nowMs)
+    case 'resolved':
+      return applyResolvedUpdate(update, firing, last, nowMs)
+    case 'notice':
+      if (last?.status === 'notice' && isSameNotice(update, last, stored)) return []
+      return [
+        {
+          incident: newIncident(update, 'notice', nowMs),
+          lines: [{ kind: 'fired', sentence: getAlertSummary(update) }],
+          events: ['notice'],
+        },
+      ]
+  }
+}
+
+/** Detects a retry of a notice, which may arrive after a newer notice with the same fingerprint. */
+function isSameNotice({ startsMs }: AlertUpdate, last: Incident, { wasNotified }: StoredIncidents): boolean {
+  return startsMs === last.startsMs || (startsMs < last.startsMs && wasNotified())
+}
+
+/**
+ * The sources for which a later start time means a new incident, because their resolutions can get lost. Local alerts
+ * arrive complete and in order, and other sources only repeat what they sent before.
+ */
+const SOURCES_WITH_LOSSY_RESOLUTIONS: readonly AlertSource[] = ['alertmanager']
+
+/** Handles an update with the status `firing`. */
+function applyFiringUpdate(
+  update: AlertUpdate,
+  firing: Incident | undefined,
+  last: Incident | undefined,
+  nowMs: number,
+): readonly IncidentChange[] {
+  if (firing === undefined)
+    return [openIncident({ ...update, startsMs: startTimeAfterPreviousIncident(last, update.startsMs) }, nowMs)]
+  if (update.startsMs <= firing.startsMs || !SOURCES_WITH_LOSSY_RESOLUTIONS.includes(update.source)) {
+    return [updateFiringIncident(firing, update, nowMs)]
+  }
+  const endsMs = Math.max(firing.startsMs, Math.min(update.startsMs, nowMs))
+  const message = `The alert fired again, although no resolution was received. ${describeResolution(firing.startsMs, endsMs)}`
+  return [
+    {
+      incident: { ...firing, status: 'resolved', endsMs, updatedMs: nowMs },
+      lines: [{ kind: 'resolved', sentence: message }],
+      events: ['resolved'],
+    },
+    openIncident(update, nowMs),
+  ]
+}
+
+/** Handles the resolution of an unknown alert. Both its start and its end are sent, so that nothing is lost. */
+function openAndResolveIncident(update: AlertUpdate, endsMs: number, nowMs: number): IncidentChange {
+  const { incident, lines, events } = openIncident(update, nowMs)
+  return {
+    incident: { ...incident, status: 'resolved', endsMs },
+    lines: [...lines, { kind: 'resolved', sentence: describeResolution(update.startsMs, endsMs) }],
+    events: [...events, 'resolved'],
+  }
+}
+
+function openIncident(update: AlertUpdate, nowMs: number): IncidentChange {
+  return {
+    incident: newIncident(update, 'firing', nowMs),
+    lines: [{ kind: 'fired', sentence: getAlertSummary(update) }],
+    events: ['firing'],
+  }
+}
+
+/**
+ * Returns the start time for a new incident. An Alertmanager that briefly lost an alert resends it with its old start
+ * time. The start is then moved after the previous end, so that the new incident is not dropped as a duplicate.
+ */
+function startTimeAfterPreviousIncident(last: Incident | undefined, startsMs: number): number {
+  const endedMs = last?.status === 'resolved' ? last.endsMs : undefined
+  return endedMs !== undefined && startsMs <= endedMs ? endedMs + 1 : startsMs
+}
+
+/** Updates an incident that is already firing. Only an increase in severity triggers a new notification. */
+function updateFiringIncident(firing: Incident, update: AlertUpdate, nowMs: number): IncidentChange {
+  const { severity, annotations, labels, link, extra } = update
+  const incident: Incident = {
+    ...firing,
+    // A built-in alert may first arrive through another source. Its source is then corrected, because only the watchdog
+    // may resolve its own alerts.
+    source: update.source === 'own' ? 'own' : firing.source,
+    severity,
+    annotations,
+    labels,
+    ...(link === undefined ? {} : { link }),
+    ...(extra === undefined ? {} : { extra }),
+    updatedMs: nowMs,
+  }
+  const severityDelta = severityRank(severity) - severityRank(firing.severity)
+  if (severityDelta === 0) return { incident, lines: [], events: [] }
+  const change = `The severity changed from ${firing.severity} to ${severity}.`
+  if (severityDelta < 0) return { incident, lines: [{ kind: 'changed', sentence: change }], events: ['update'] }
+  const { acknowledged, ...unacknowledged } = incident
+  const line: TimelineLine = {
+    kind: 'escalated',
+    sentence: `${change}${acknowledged === undefined ? '' : ` ${ACKNOWLEDGE_AGAIN_NOTE}`}`,
+  }
+  return { incident: unacknowledged, lines: [line], events: ['escalated'] }
+}
+
+const ACKNOWLEDGE_AGAIN_NOTE = 'It was acknowledged at a lower severity and must be acknowledged again.'
+
+/** Handles an update with the status `resolved`. */
+function applyResolvedUpdate(
+  update: AlertUpdate,
+  firing: Incident | undefined,
+  last: Incident | undefined,
+  nowMs: number,
+): readonly IncidentChange[] {
+  const endsMs = Math.max(update.startsMs, update.endsMs ?? nowMs)
+  if (firing === undefined) {
+    return isDuplicateResolution(update, endsMs, last) ? [] : [openAndResolveIncident(update, endsMs, nowMs)]
+  }
+  if (belongsToEarlierIncident(update, endsMs, firing)) return []
+  const resolvedMs = Math.max(firing.startsMs, endsMs)
+  const { annotations, link } = update
+  return [
+    {
+      incident: {
+        ...firing,
+        status: 'resolved',
+        endsMs: resolvedMs,
+        // Keep the annotations of the firing alert, because sources other than Prometheus send none when an alert
+        // resolves.
+        annotations: { ...firing.annotations, ...annotations },
+        ...(link === undefined ? {} : { link }),
+        updatedMs: nowMs,
+      },
+      lines: [{ kind: 'resolved', sentence: describeResolution(firing.startsMs, resolvedMs) }],
+      events: ['resolved'],
+    },
+  ]
+}
+
+/**
+ * Detects a delayed resolution that belongs to an earlier incident. Local alerts always arrive in order, even if the
+ * clock was changed.
+ */
+function belongsToEarlierIncident({ source, startsMs }: AlertUpdate, endsMs: number, firing: Incident): boolean {
+  if (source === 'own' || source === 'deadman') return false
+  return startsMs < firing.startsMs && endsMs < firing.startsMs
+}
+
+/**
+ * Detects a duplicate resolution, or one that has no start time of its own. Sources that report success periodically
+ * keep sending such resolutions.
+ */
+function isDuplicateResolution(update: AlertUpdate, endsMs: number, last: Incident | undefined): boolean {
+  if (last?.status !== 'resolved') return false
+  return update.startsMs <= Math.max(last.startsMs, last.endsMs ?? 0) || endsMs <= update.startsMs
+}
+
+const LOOPED_BACK_NOTE = 'Alertmanager has received it and sent it back.'
+/** The wording of the note as earlier versions stored it. */
+const FORMER_LOOPED_BACK_NOTE = 'It came back by Alertmanager.'
+
+/**
+ * Handles an alert that was forwarded to Alertmanager and came back through its webhook. This neither creates nor
+ * changes an incident, because the watchdog is the authority on its state. The event is offered to the receivers again,
+ * and is deduplicated for those that already have it.
+ */
+export function applyLoopedBackAlert(
+  update: AlertUpdate,
+  existing: Incident,
+  timeline: readonly TimelineEntry[],
+): IncidentChange {
+  const hasNote = timeline.some(
+    ({ kind, sentence }) => kind === 'note' && [LOOPED_BACK_NOTE, FORMER_LOOPED_BACK_NOTE].includes(sentence),
+  )
+  const matchesIncident = update.status === existing.status && update.startsMs === existing.startsMs
+  return {
+    incident: existing,
+    lines: hasNote ? [] : [{ kind: 'note', sentence: LOOPED_BACK_NOTE }],
+    events: !matchesIncident ? [] : update.status === 'resolved' ? ['resolved'] : ['firing'],
+  }
+}
+
+/**
+ * Reports whether an update is an alert that the watchdog forwarded and has now received back. If `mayReturn` is set,
+ * alerts from scripts and Proxmox come back too. If such an alert comes back as resolved, it has merely expired in
+ * Alertmanager.
+ */
+function isLoopedBackAlert(
+  update: AlertUpdate,
+  incident: Incident | undefined,
+  mayReturn = false,
+): incident is Incident {
+  if (incident === undefined || update.source === incident.source) return false
+  if (incident.source === 'own') return true
+  const isSameOccurrence = incident.status === 'firing' || incident.startsMs === update.startsMs
+  return mayReturn && update.source === 'alertmanager' && isSameOccurrence
+}
+
+/** Adds a note to the timeline of each given incident, and triggers an edit of its messages. */
+export function applyNote(note: AlertNote, incidents: readonly Incident[]): readonly IncidentChange[] {
+  return incidents.map((incident) => ({
+    incident,
+    lines: [{ kind: 'note', sentence: note.sentence }],
+    events: ['update'],
+  }))
+}

@@ -1,0 +1,175 @@
+import type { AlertRecord } from '../../alert-catalog/built-in-types.ts'
+import type { AlertNote } from '../../alert-catalog/types.ts'
+import { BUILT_IN_ALERTS } from '../../checks/catalog.ts'
+import type { EventCode } from '../../codes.ts'
+import { append } from '../../large-arrays.ts'
+import { OUTLET_PREFIX } from '../../power/arbiter.ts'
+import type { Draft } from '../../state/draft.ts'
+import { outletKey } from '../../state/features/power.ts'
+import { listAlertRecords } from '../../state/rows.ts'
+import type { Event, Input, State } from '../../state/types.ts'
+import { isAlertDisabled } from './build-update.ts'
+import { AlertContext } from './condition.ts'
+import { findAlertCondition } from './conditions.ts'
+import { splitOutletKey } from './device-conditions.ts'
+import { openAllApplicableAlerts, openNewAlerts } from './discover.ts'
+import { type AlertTransitions, advanceAlert, clearAlert, raiseAlert } from './lifecycle.ts'
+import { collectNotices } from './notices.ts'
+import { ORPHANED_OUTLET_PREFIX } from './operation-conditions.ts'
+
+/**
+ * Updates the built-in alerts as the last step of a decision, so that they are committed in the same transaction as the
+ * changes that caused them. `before` is the state before the decision.
+ */
+export function updateBuiltInAlerts(draft: Draft, before: State, input: Input): void {
+  const isFreshStart = input.kind === 'started' || input.kind === 'configured'
+  const context = new AlertContext(draft, before, isFreshStart)
+  if (input.kind === 'started') clearPreviousProcessAlerts(context)
+  if (input.kind === 'observed') applyObservedAlert(context, input)
+  for (const event of draft.events) applyEvent(context, event)
+  if (isFreshStart) openAllApplicableAlerts(context)
+  else openNewAlerts(context)
+  // Collect the timeline notes first, so that they are also added to alerts that resolve in this decision.
+  const records = listAlertRecords(draft.state.alerts)
+  const notes = buildTimelineNotes(context, records)
+  const transitions = advanceAllAlerts(context, records)
+  const notices = collectNotices(context)
+  const { incoming } = draft
+  // The order matters, because timeline notes are added only to alerts that have fired and not yet resolved.
+  if (transitions !== undefined) append(incoming, transitions.fired)
+  if (notices !== undefined) append(incoming, notices)
+  if (notes !== undefined) append(incoming, notes)
+  if (transitions !== undefined) append(incoming, transitions.ended)
+}
+
+const MULTI_INSTANCE_ALERTS = [
+  'WatchdogEtcdUnavailable',
+  'WatchdogPairDegraded',
+  'WatchdogPairFlapping',
+  'WatchdogPairMismatch',
+] as const
+
+/**
+ * Clears the alerts whose cause was known only to the process that ran before the restart. They are raised again if
+ * they still apply.
+ */
+function clearPreviousProcessAlerts(context: AlertContext): void {
+  // A watchdog instance also receives the `started` input when it becomes the leader, although its process has not
+  // restarted.
+  const isTakeover = context.state.roundNow.now?.pair !== undefined
+  for (const { name, subject } of listAlertRecords(context.state.alerts)) {
+    const isOrphan = name === 'ProxmoxOutletNotOn' && subject.startsWith(ORPHANED_OUTLET_PREFIX)
+    if (isOrphan) clearAlert(context, 'ProxmoxOutletNotOn', subject, '')
+    if (isTakeover) continue
+    if (name === 'WatchdogConfigurationRefused' || name === 'WatchdogHttpUnavailable') clearAlert(context, name, '', '')
+    // If `pair` (running several watchdog instances) was removed from the configuration, nothing else would ever
+    // resolve the alerts about those instances.
+    const pairAlert = MULTI_INSTANCE_ALERTS.find((alertName) => alertName === name)
+    if (pairAlert !== undefined)
+      clearAlert(context, pairAlert, subject, 'The problem has not recurred since the watchdog was restarted.')
+  }
+}
+
+function applyObservedAlert(
+  context: AlertContext,
+  { name, subject, holds, sentence, labels }: Extract<Input, { kind: 'observed' }>,
+): void {
+  if (BUILT_IN_ALERTS[name]?.kind !== 'observed' || isAlertDisabled(context, name)) return
+  if (holds) raiseAlert(context, name, subject, sentence, labels)
+  else clearAlert(context, name, subject, sentence)
+}
+
+/** Raises and clears the alerts that depend on events and cannot be derived from the state. */
+function applyEvent(context: AlertContext, { code, sentence, host, device, outlet }: Event): void {
+  switch (code) {
+    case 'cycle-failed':
+      if (host !== undefined && context.host(host) !== undefined)
+        raiseAlert(context, 'ProxmoxPowerCycleFailed', host, sentence)
+      return
+    case 'breadcrumb-orphaned': {
+      const key = device === undefined ? '' : outletKey({ device, outlet: outlet ?? '' })
+      return raiseAlert(context, 'ProxmoxOutletNotOn', `${ORPHANED_OUTLET_PREFIX}${key}`, sentence)
+    }
+    case 'configuration-refused':
+      return raiseAlert(context, 'WatchdogConfigurationRefused', '', sentence)
+    case 'configuration-loaded':
+      return clearAlert(context, 'WatchdogConfigurationRefused', '', '')
+    case 'http-unavailable':
+      return raiseAlert(context, 'WatchdogHttpUnavailable', '', sentence)
+    case 'http-available':
+      return clearAlert(context, 'WatchdogHttpUnavailable', '', sentence)
+  }
+}
+
+function advanceAllAlerts(context: AlertContext, records: readonly AlertRecord[]): AlertTransitions | undefined {
+  if (records.length === 0) return undefined
+  const transitions: AlertTransitions = { fired: [], ended: [] }
+  for (const record of records) advanceAlert(context, record, transitions)
+  return transitions
+}
+
+/** The events that already have an alert of their own, and so need no timeline note. */
+const EVENTS_WITH_OWN_ALERT: ReadonlySet<EventCode> = new Set<EventCode>([
+  'host-silent',
+  'host-down',
+  'host-wedged',
+  'host-unknown',
+  'high-power',
+  'outlet-fault',
+  'power-device-unreachable',
+  'identity-mismatch',
+])
+
+/** Turns events into timeline notes if their host or device has an active alert. */
+function buildTimelineNotes({ draft }: AlertContext, records: readonly AlertRecord[]): AlertNote[] | undefined {
+  if (draft.events.length === 0 || records.length === 0) return undefined
+  let alerting: AlertingSubjects | undefined
+  let notes: AlertNote[] | undefined
+  for (const event of draft.events) {
+    if ((event.host === undefined && event.device === undefined) || EVENTS_WITH_OWN_ALERT.has(event.code)) continue
+    alerting ??= findAlertingSubjects(records)
+    const note = toTimelineNote(event, alerting)
+    if (note === undefined) continue
+    notes ??= []
+    notes.push(note)
+  }
+  return notes
+}
+
+function toTimelineNote(event: Event, alerting: AlertingSubjects): AlertNote | undefined {
+  const outletDevice =
+    event.host?.startsWith(OUTLET_PREFIX) === true
+      ? splitOutletKey(event.host.slice(OUTLET_PREFIX.length)).device
+      : undefined
+  const host = outletDevice === undefined ? event.host : undefined
+  const device = outletDevice ?? event.device
+  const matchesHost = host !== undefined && alerting.hosts.has(host)
+  const matchesDevice = device !== undefined && alerting.devices.has(device)
+  if (!matchesHost && !matchesDevice) return undefined
+  return {
+    kind: 'note',
+    ...(matchesHost ? { host } : {}),
+    ...(matchesDevice ? { device } : {}),
+    code: event.code,
+    sentence: event.sentence,
+    atMs: Math.round(event.at.wallMs),
+  }
+}
+
+type AlertingSubjects = { readonly hosts: ReadonlySet<string>; readonly devices: ReadonlySet<string> }
+
+/** Returns the hosts and devices that have a pending or firing alert. */
+function findAlertingSubjects(records: readonly AlertRecord[]): AlertingSubjects {
+  const hosts = new Set<string>()
+  const devices = new Set<string>()
+  for (const { state, name, subject } of records) {
+    if (state === 'quiet') continue
+    const subjectKind = findAlertCondition(name)?.alert.about
+    if (subjectKind === 'device') devices.add(subject)
+    else if (subjectKind === 'outlet') devices.add(splitOutletKey(subject).device)
+    else if (subjectKind === 'target' && subject.startsWith(OUTLET_PREFIX))
+      devices.add(splitOutletKey(subject.slice(OUTLET_PREFIX.length)).device)
+    else if (subjectKind === 'host' || subjectKind === 'target') hosts.add(subject)
+  }
+  return { hosts, devices }
+}

@@ -1,0 +1,236 @@
+import { finishedBackupRuns, isAbortedBackupRun } from '../../cluster/backup-results.ts'
+import type { GuestBackup, GuestModel } from '../../cluster/model-types.ts'
+import { isRunning, isTaskSuccessful } from '../../cluster/tasks.ts'
+import type { BackupCommand, BackupJob, Task } from '../../cluster/types.ts'
+import { memoizeByIdentity } from '../../state/memoize.ts'
+import { type ClusterContext, HOUR } from '../frame/check.ts'
+import type { Threshold } from '../frame/thresholds.ts'
+import { findLastDueS } from './calendar.ts'
+import { backupJobKey, getJobCalendar, getLongestJobGapS, jobMembers, listEnabledJobs, listJobGuests } from './jobs.ts'
+import { type BackupIndex, getBackupHistory, getBackupIndex, isHistoryComplete, maybeSameStorage } from './runs.ts'
+
+export const BACKUP_OVERDUE_THRESHOLD: Threshold = {
+  key: 'backupOverdue',
+  unit: 'duration',
+  default: 2 * HOUR,
+  scope: ['node', 'storage', 'guest'],
+  describe: 'How late a scheduled backup may start before it is reported as overdue.',
+}
+
+/**
+ * A run still counts if it started up to this long before its due time, because the UTC offset may since have changed
+ * by an hour. This does not apply to jobs that run at least hourly.
+ */
+const EARLY_START_TOLERANCE_S = 3_900
+/**
+ * A scheduled task that starts this close to a job's due time is attributed to that job. The scheduler checks for due
+ * jobs once a minute.
+ */
+const SCHEDULER_TOLERANCE_S = 300
+/**
+ * If the watchdog caused Proxmox to skip a run, the backup does not count as overdue for this long. This gives a
+ * nightly job time to run again.
+ */
+const SKIPPED_RUN_GRACE_S = 86_400
+
+/**
+ * The backup state of one guest in one job. `waiting` means that the job has not been due since the guest was added.
+ */
+export type ExpectedBackup = {
+  readonly job: BackupJob
+  readonly guest: GuestModel
+  readonly state: 'ok' | 'running' | 'waiting' | 'failed' | 'overdue' | 'skipped' | 'unknown'
+  readonly lastGood?: GuestBackup
+  /** Set if the backup is missing, even while a running task may still produce it. */
+  readonly miss?: MissedBackupDetails
+  /** Why the state is unknown, unless another alert reports the cause. */
+  readonly unknownReason?: string
+}
+
+export type MissedBackupDetails = {
+  /** True if the job ran on the guest's node but did not back up the guest. */
+  readonly hasJobRun: boolean
+  /** When the missed run was due. Undefined if the node's time zone is unknown. */
+  readonly dueS?: number
+  /**
+   * The watchdog's own action, if any, that kept `offNode` down at the due time. `offNode` is the node that hosted the
+   * guest then.
+   */
+  readonly watchdogCause?: string
+  readonly nodeAtDueTime: string
+  /** True while the watchdog's own action is the only reason why the backup is missing. */
+  readonly isCausedByWatchdog: boolean
+  readonly suppressedBy?: string
+}
+
+/** The most recent time at which a job was due on a node, and the runs since then. */
+type ScheduleSlot = {
+  readonly dueS: number
+  /** The earliest start time of a run that counts for this due time. */
+  readonly fromS: number
+  readonly isExact: boolean
+  /** The tasks on all nodes that are, or may be, runs of the job. */
+  readonly runs: readonly Task[]
+}
+
+/** Returns the backup state of each guest in each enabled job, based on the job's schedule. */
+export const listExpectedBackups = memoizeByIdentity((context: ClusterContext): readonly ExpectedBackup[] => {
+  const { model } = context
+  const backupIndex = getBackupIndex(context)
+  const members = context.read(jobMembers)
+  const membership = members.state === 'known' ? members.value : undefined
+  const canEvaluate = isHistoryComplete(context) && model.backups?.fresh === true && membership?.firstS !== undefined
+  const busyNodes = new Set(model.tasks.flatMap((task) => (task.type === 'vzdump' && isRunning(task) ? task.node : [])))
+  const online = new Set(model.nodes.flatMap(({ name, online }) => (online === true ? name : [])))
+  const firingSubjects = new Set(
+    (['PveBackupJobOverdue', 'PveBackupOverdue'] as const).flatMap((name) =>
+      context.open(name).flatMap(({ subject, firing }) => (firing ? subject : [])),
+    ),
+  )
+  const nowS = context.now.wallMs / 1000
+
+  return listEnabledJobs(model).flatMap((job) => {
+    const slots = new Map<string, ScheduleSlot | undefined>()
+    const getSlot = (node: string, agoS: number) => {
+      const key = `${node} ${agoS}`
+      if (!slots.has(key))
+        slots.set(key, findLastSlot(job, nowS - agoS, getBackupHistory(context, node)?.offsetS, backupIndex))
+      return slots.get(key)
+    }
+    const sinceS = membership?.sinceS[backupJobKey(job)]
+    const isInPool = ({ node, vmid }: GuestModel) =>
+      backupIndex.runs.find((run) => run.node === node && run.log?.command?.pool === job.pool)?.log?.guests[vmid] !==
+      undefined
+
+    return listJobGuests(model, job, isInPool).map((guest): ExpectedBackup => {
+      const { vmid, node } = guest
+      const backups = backupIndex.byGuest.get(vmid)
+      const last = backups?.find(({ storage }) => maybeSameStorage(storage, job.storage))
+      const lastGood = backups?.find(({ ok, storage }) => ok && maybeSameStorage(storage, job.storage))
+      const withState = (
+        state: ExpectedBackup['state'],
+        miss?: MissedBackupDetails,
+        unknownReason?: string,
+      ): ExpectedBackup => {
+        const mayBeInProgress = guest.lock === 'backup' || miss !== undefined
+        return {
+          job,
+          guest,
+          lastGood,
+          miss,
+          unknownReason,
+          state: mayBeInProgress && busyNodes.has(node) ? 'running' : state,
+        }
+      }
+      const graceS = context.threshold(BACKUP_OVERDUE_THRESHOLD, { node, storage: job.storage, guest: vmid }) / 1000
+      const slot = getSlot(node, graceS)
+      const isSatisfied = (dueSlot: ScheduleSlot | undefined) =>
+        last !== undefined && last.startS >= (dueSlot?.fromS ?? 0)
+      if (job.schedule !== undefined && getJobCalendar(job) === undefined) {
+        return withState('unknown', undefined, `Could not parse the schedule "${job.schedule}" for job ${job.id}.`)
+      }
+      if (isSatisfied(slot)) return withState(last?.ok === true ? 'ok' : 'failed')
+      const history = getBackupHistory(context, node)
+      if (!canEvaluate || history === undefined) return withState('unknown')
+      if (slot === undefined) return withState('waiting')
+
+      // Editing the job must not resolve an alert that is already firing.
+      const isFiring = firingSubjects.has(`${job.id}/${node}`) || firingSubjects.has(guest.id)
+      const seenS = sinceS?.[vmid] ?? nowS
+      const memberSinceS = Math.max(seenS === membership.firstS || isFiring ? 0 : seenS, guest.createdS ?? 0)
+      if (memberSinceS > slot.dueS) return withState(last === undefined ? 'waiting' : last.ok ? 'ok' : 'failed')
+      const existed = last !== undefined || seenS < slot.dueS || nowS - guest.row.uptimeS < slot.dueS || isFiring
+      const verdict = classifyMissingBackup(slot, guest, existed)
+      if (verdict === 'failed' || verdict === 'waiting') return withState(verdict)
+      if (verdict === 'unread') {
+        return withState('unknown', undefined, online.has(node) ? 'Could not fetch a backup task log.' : undefined)
+      }
+      if (last === undefined && verdict === 'not-run' && history.fromS > slot.dueS) return withState('unknown')
+
+      // HA or an update may have moved the guest away from the node that was off.
+      const findOutageCause = (name: string) => context.evidence.explainWatchdogOutage?.(name, slot.dueS * 1000)
+      const offNode = [node, last?.node ?? node].find((name) => slot.isExact && findOutageCause(name) !== undefined)
+      const watchdogCause = offNode && findOutageCause(offNode)
+      const earlierSlot = watchdogCause === undefined ? undefined : getSlot(node, graceS + SKIPPED_RUN_GRACE_S)
+      const isCausedByWatchdog =
+        watchdogCause !== undefined &&
+        !isFiring &&
+        (isSatisfied(earlierSlot) || memberSinceS > (earlierSlot?.dueS ?? 0))
+      return withState(isCausedByWatchdog ? 'skipped' : 'overdue', {
+        hasJobRun: verdict === 'left-out',
+        dueS: slot.isExact ? slot.dueS : undefined,
+        watchdogCause,
+        nodeAtDueTime: offNode ?? node,
+        isCausedByWatchdog,
+        suppressedBy: busyNodes.has(node)
+          ? `A backup is running on ${node}.`
+          : online.has(node)
+            ? undefined
+            : `${node} is offline.`,
+      })
+    })
+  })
+})
+
+/**
+ * Returns the job's last due time up to `atS`, with the runs since. If the node's time zone is unknown, the due time is
+ * estimated from the longest gap in the schedule.
+ */
+function findLastSlot(
+  job: BackupJob,
+  atS: number,
+  offsetS: number | undefined,
+  { tasks }: BackupIndex,
+): ScheduleSlot | undefined {
+  const calendar = getJobCalendar(job)
+  if (calendar === undefined) return undefined
+  const isExact = offsetS !== undefined || calendar.isUtc
+  const gapS = getLongestJobGapS(job, atS)
+  const dueS = isExact ? findLastDueS(calendar, atS, offsetS ?? 0) : gapS && atS - gapS
+  if (dueS === undefined) return undefined
+  const fromS = dueS - ((gapS ?? EARLY_START_TOLERANCE_S) < EARLY_START_TOLERANCE_S ? 0 : EARLY_START_TOLERANCE_S)
+  return { dueS, fromS, isExact, runs: tasks.filter((task) => task.startS >= fromS && mayBelongToJob(job, task, dueS)) }
+}
+
+/**
+ * Reports whether a task may be a run of a job. It compares their options, because neither a task nor its log names the
+ * job (pve-guest-common, PVE/VZDump/Common.pm, command_line).
+ */
+export function mayBelongToJob(job: BackupJob, task: Task, dueS = 0): boolean {
+  const command = getBackupCommand(task)
+  if (command === undefined)
+    return task.id === '' || task.log === 'unread' || job.vmids?.includes(Number(task.id)) === true
+  if (!maybeSameStorage(command.storage, job.storage)) return false
+  // Match by start time first, because the job's list of guests may have changed since the run.
+  if (command.isScheduled && Math.abs(task.startS - dueS) <= SCHEDULER_TOLERANCE_S) return true
+  if (job.pool !== undefined) return command.pool === job.pool
+  if (job.vmids === undefined) return command.vmids === undefined && command.pool === undefined
+  const sharedGuestCount = command.vmids?.filter((vmid) => job.vmids?.includes(vmid)).length ?? 0
+  return sharedGuestCount >= Math.min(command.isScheduled ? 1 : 2, job.vmids.length)
+}
+
+const getBackupCommand = ({ log }: Task) => (typeof log === 'object' ? log.command : undefined)
+
+/**
+ * Determines why the runs since a due time contain no backup of a guest. `existed` is true if the guest is known to
+ * have existed at that time.
+ */
+function classifyMissingBackup({ runs }: ScheduleSlot, { node, vmid }: GuestModel, existed: boolean) {
+  // Consider unread logs on all nodes, because the guest may have been on another node at the time.
+  if (runs.some((run) => run.log === 'unread' && (run.id === '' || run.id === String(vmid)))) return 'unread'
+  if (runs.length > 0 && runs.every((run) => excludesGuest(getBackupCommand(run), vmid))) return 'waiting'
+  const nodeRuns = finishedBackupRuns(runs).filter(
+    (run) => run.node === node && (run.id === '' || getBackupCommand(run)),
+  )
+  if (nodeRuns.length === 0) return 'not-run'
+  if (nodeRuns.some(isAbortedBackupRun)) return 'failed'
+  if (nodeRuns.some((run) => isTaskSuccessful(run) && !getBackupCommand(run) && !hasResults(run))) return 'unread'
+  // If the run of a pool job omitted the guest, the guest was probably added to the pool afterwards.
+  return existed && !nodeRuns.every((run) => getBackupCommand(run)?.pool !== undefined) ? 'left-out' : 'waiting'
+}
+
+const hasResults = ({ log }: Task) => typeof log === 'object' && Object.keys(log.guests).length > 0
+
+function excludesGuest(command: BackupCommand | undefined, vmid: number): boolean {
+  return command?.vmids?.includes(vmid) === false || command?.exclude?.includes(vmid) === true
+}

@@ -1,0 +1,183 @@
+import type { CheckAlertName } from '../../alert-catalog/built-in-types.ts'
+import type { Labels } from '../../alert-catalog/types.ts'
+import { maxSectionAgeMs } from '../../cluster/freshness.ts'
+import { SECTION_TABLE } from '../../cluster/sections.ts'
+import type { AnyCheck, CheckAlert, CheckContext, ClusterContext, Finding, OpenAlert, SourceKind } from './check.ts'
+import { asClusterContext, qualifySubject } from './context.ts'
+
+/** The current status of one alert, as it is passed to the alerting code. */
+export type AlertObservation = {
+  readonly name: CheckAlertName
+  /** The subject, as `SOURCE` or `SOURCE/NAME`. */
+  readonly subject: string
+  readonly holds: boolean
+  readonly sentence: string
+  readonly labels?: Labels
+}
+
+export type EvaluatedCheckAlert = {
+  readonly check: AnyCheck
+  readonly name: CheckAlertName
+  readonly alert: CheckAlert<CheckContext>
+  readonly findings: readonly Finding[]
+  /** The open alerts that current data shows to have ended. */
+  readonly ended: readonly OpenAlert[]
+  /** The open alerts that have no current finding but are not known to have ended. */
+  readonly unconfirmedAlerts: readonly OpenAlert[]
+}
+
+/** The results of all checks for one cluster or Backup Server. */
+export type SourceCheckResults = {
+  readonly kind: SourceKind
+  readonly checks: readonly AnyCheck[]
+  readonly context: CheckContext
+  readonly alerts: readonly EvaluatedCheckAlert[]
+}
+
+export function runChecks(kind: SourceKind, checks: readonly AnyCheck[], context: CheckContext): SourceCheckResults {
+  const alerts: EvaluatedCheckAlert[] = []
+  for (const check of checks) {
+    for (const [name, alert] of listCheckAlerts(check)) {
+      try {
+        alerts.push(evaluateCheckAlert(check, name, alert, context))
+      } catch (error) {
+        // The power-cycle guards depend on the same evaluation, so a bug in one check must not abort it.
+        context.internalErrors.set(check.name, String(error))
+        alerts.push({ check, name, alert, findings: [], ended: [], unconfirmedAlerts: context.open(name) })
+      }
+    }
+  }
+  return { kind, checks, context, alerts }
+}
+
+export function listCheckAlerts({ alerts }: AnyCheck): readonly [CheckAlertName, CheckAlert<CheckContext>][] {
+  return Object.entries(alerts) as [CheckAlertName, CheckAlert<CheckContext>][]
+}
+
+function evaluateCheckAlert(
+  check: AnyCheck,
+  name: CheckAlertName,
+  alert: CheckAlert<CheckContext>,
+  context: CheckContext,
+): EvaluatedCheckAlert {
+  const powerFailureReason =
+    alert.expectedInPowerFailure === true ? asClusterContext(context)?.evidence.powerFailure : undefined
+  const found = alert.failing(context)
+  const findings =
+    powerFailureReason === undefined
+      ? found
+      : found.map((entry) => ({ ...entry, suppressedBy: entry.suppressedBy ?? powerFailureReason }))
+  const ended: OpenAlert[] = []
+  const unconfirmedAlerts: OpenAlert[] = []
+  const open = context.open(name)
+  const failing = open.length === 0 ? undefined : new Set(findings.map(({ subject }) => subject))
+  for (const entry of open) {
+    if (failing?.has(entry.subject) === true) continue
+    const isKnown = alert.isKnown?.(context, entry.subject) ?? isDataCurrent(check, context, entry.subject)
+    ;(isKnown ? ended : unconfirmedAlerts).push(entry)
+  }
+  return { check, name, alert, findings, ended, unconfirmedAlerts }
+}
+
+/**
+ * Reports whether all sections and readings of a check are current. If `subject` begins with a node name, only that
+ * node is considered. Otherwise all online nodes are considered.
+ */
+export function isDataCurrent(check: AnyCheck, context: CheckContext, subject = ''): boolean {
+  const cluster = asClusterContext(context)
+  const nodes = cluster === undefined ? [] : listSubjectNodes(cluster, subject)
+  if (cluster !== undefined && !areSectionsCurrent(check, cluster, subject)) return false
+  return (check.readings ?? []).every((reading) =>
+    (reading.scope === 'node' ? nodes : ['']).every((node) => context.read(reading, node).state !== 'unknown'),
+  )
+}
+
+function listSubjectNodes({ model }: ClusterContext, subject: string): readonly string[] {
+  const [first] = subject.split('/')
+  const matchingNodes = model.nodes.filter(({ name }) => name === first)
+  return (matchingNodes.length > 0 ? matchingNodes : model.nodes.filter(({ online }) => online === true)).map(
+    ({ name }) => name,
+  )
+}
+
+function areSectionsCurrent({ sections = [] }: AnyCheck, { model }: ClusterContext, subject: string): boolean {
+  if (!model.trusted) return false
+  const [first] = subject.split('/')
+  const node = model.nodes.find(({ name }) => name === first)
+  return sections.every((section) =>
+    node !== undefined && SECTION_TABLE[section].dataScope === 'node'
+      ? (node.sectionAgesMs[section] ?? Number.POSITIVE_INFINITY) <= maxSectionAgeMs(section, model.pollMs)
+      : model.sections[section]?.fresh === true,
+  )
+}
+
+/**
+ * Returns the active problems: findings that are not suppressed or are already firing, and open alerts that are not
+ * known to have ended. Views and metrics use this list so that they agree with the alerts.
+ */
+export function listActiveFindings(
+  { name, findings, unconfirmedAlerts }: EvaluatedCheckAlert,
+  context: CheckContext,
+): Finding[] {
+  const firing = new Set(context.open(name).flatMap((openAlert) => (openAlert.firing ? [openAlert.subject] : [])))
+  return [
+    ...findings.filter(({ subject, suppressedBy }) => suppressedBy === undefined || firing.has(subject)),
+    ...unconfirmedAlerts.map(({ subject, sentence = '', labels }) => ({ subject, sentence, labels })),
+  ]
+}
+
+/** The ID of the latest occurrence, by alert and subject, for alerts that are reported again on each occurrence. */
+export type OccurrenceIds = Readonly<Record<string, string>>
+
+export type Observations = { readonly findings: readonly AlertObservation[]; readonly episodes: OccurrenceIds }
+
+/**
+ * Returns the alerts whose conditions are true now, and the open alerts whose conditions are known to be false. Alerts
+ * that cannot be judged for lack of current data are omitted and so stay unchanged.
+ */
+export function toAlertObservations(
+  { context, alerts }: SourceCheckResults,
+  previousIds: OccurrenceIds = {},
+): Observations {
+  const findings: AlertObservation[] = []
+  const episodes: Record<string, string> = {}
+  for (const { name, alert, findings: found, ended } of alerts) {
+    const open = new Map(
+      found.length === 0 ? [] : context.open(name).map((openAlert) => [openAlert.subject, openAlert]),
+    )
+    for (const finding of found) {
+      const subject = qualifySubject(context.source, finding.subject)
+      const key = `${name}/${subject}`
+      if (finding.occurrenceId !== undefined) episodes[key] = finding.occurrenceId
+      findings.push(...observeFinding(name, subject, finding, open.get(finding.subject), previousIds[key]))
+    }
+    for (const { subject } of ended) {
+      const sentence = alert.describeResolution(subject, context)
+      findings.push({ name, subject: qualifySubject(context.source, subject), holds: false, sentence })
+    }
+  }
+  return { findings, episodes }
+}
+
+function observeFinding(
+  name: CheckAlertName,
+  subject: string,
+  { suppressedBy, sentence, labels, occurrenceId }: Finding,
+  open: OpenAlert | undefined,
+  previousEpisode: string | undefined,
+): AlertObservation[] {
+  if (suppressedBy !== undefined) {
+    // Suppression clears only a pending alert. An alert that is already firing is left unchanged, because it began
+    // before the reason to suppress it arose.
+    return open === undefined || open.firing ? [] : [{ name, subject, holds: false, sentence: suppressedBy }]
+  }
+  const activeObservation: AlertObservation = { name, subject, holds: true, sentence, ...(labels && { labels }) }
+  const isNewOccurrence =
+    open !== undefined &&
+    occurrenceId !== undefined &&
+    previousEpisode !== undefined &&
+    previousEpisode !== occurrenceId
+  return isNewOccurrence
+    ? [{ name, subject, holds: false, sentence: 'The problem occurred again.' }, activeObservation]
+    : [activeObservation]
+}

@@ -1,0 +1,50 @@
+import type { CheckAlertName } from '../../alert-catalog/built-in-types.ts'
+import { elapsedMs, type Instant } from '../../time.ts'
+import type { CheckAlert, ClusterContext } from '../frame/check.ts'
+import { findNodeByName } from '../frame/subjects.ts'
+
+type FiringAlert = { readonly subject: string; readonly since: Instant; readonly sentence?: string }
+
+/**
+ * Builds an `isKnown` function for a fault that the journal may report only once. The watchdog forgets that line when
+ * it restarts, so a firing alert stays open until `hasEnded` confirms that the cause is gone.
+ */
+export function keepFiringUntil(
+  name: CheckAlertName,
+  hasEnded: (context: ClusterContext, alert: FiringAlert) => boolean,
+): NonNullable<CheckAlert['isKnown']> {
+  return (context, subject) => {
+    const alert = context.open(name).find((openAlert) => openAlert.subject === subject)
+    return alert?.firing !== true || hasEnded(context, { ...alert, since: alert.since ?? context.now })
+  }
+}
+
+/** Returns the subjects of an alert that are failing now or are not yet known to have recovered. */
+export function affectedSubjects(context: ClusterContext, name: CheckAlertName, alert: CheckAlert): string[] {
+  const unresolved = context.open(name).filter(({ subject }) => alert.isKnown?.(context, subject) === false)
+  return [...new Set([...alert.failing(context), ...unresolved].map(({ subject }) => subject))]
+}
+
+/** Splits a subject such as `pve1/pve/data` into the node and the rest. */
+export function splitNodeSubject(subject: string): readonly [node: string, rest: string] {
+  const [node = '', ...rest] = subject.split('/')
+  return [node, rest.join('/')]
+}
+
+/** Reports whether the node is known to have booted after the given time. */
+export function hasBootedSince({ model }: ClusterContext, node: string, at: Instant): boolean {
+  const nodeStatus = findNodeByName(model, node)?.own
+  return nodeStatus !== undefined && elapsedMs(at, nodeStatus.at) > (nodeStatus.value.uptimeS + 1) * 1000
+}
+
+/**
+ * Returns the later of `since` and the time at which monitoring began. The watchdog forgets journal lines when it
+ * restarts, so it can only rule out a recurrence of a fault from that time on.
+ */
+export function quietPeriodStart({ evidence: { watchedSince } }: ClusterContext, since: Instant): Instant {
+  return watchedSince !== undefined && elapsedMs(since, watchedSince) > 0 ? watchedSince : since
+}
+
+export function isNodeRemoved({ model }: ClusterContext, node: string): boolean {
+  return model.trusted && findNodeByName(model, node) === undefined
+}

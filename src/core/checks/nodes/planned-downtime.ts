@@ -1,0 +1,41 @@
+import { CLEAN_SHUTDOWN_GRACE_MS } from '../../cluster/clean-stops.ts'
+import type { ClusterModel, NodeModel } from '../../cluster/model-types.ts'
+import { QDEVICE_STOPPED_MESSAGE } from '../../cluster/qdevice.ts'
+import { elapsedMs } from '../../time.ts'
+import type { ClusterContext } from '../frame/check.ts'
+
+/** A node that was rebooted on purpose has this long to come back before an alert fires. */
+const REBOOT_GRACE_MS = 600_000
+
+export function plannedAbsenceReason(
+  { name, inMaintenance }: NodeModel,
+  { model, stops, evidence }: ClusterContext,
+): string | undefined {
+  if (evidence.nodesExpectedDown?.includes(name) === true)
+    return `${name} is in maintenance or was switched off on purpose.`
+  if (inMaintenance) return `${name} is in maintenance mode in Proxmox.`
+  const stop = stops[name]
+  if (stop === undefined) return undefined
+  const isReboot = stop.kind === 'rebooting'
+  if (elapsedMs(stop.at, model.at) > (isReboot ? REBOOT_GRACE_MS : CLEAN_SHUTDOWN_GRACE_MS)) return undefined
+  return isReboot ? `${name} is being rebooted.` : `${name} was shut down cleanly.`
+}
+
+/** After a boot, the API of a node responds before corosync has found the other nodes. */
+const JOIN_GRACE_S = 180
+
+export function hasJustBooted({ nodes }: ClusterModel, node: string): boolean {
+  return (nodes.find(({ name }) => name === node)?.uptimeS ?? JOIN_GRACE_S) < JOIN_GRACE_S
+}
+
+/**
+ * Returns the reason why a node's QDevice connection is expected to be down, if any. A node stops corosync-qdevice
+ * early in its shutdown, and reconnects only some time after it boots.
+ */
+export function plannedQdeviceOutageReason({ model, stops, evidence }: ClusterContext): string | undefined {
+  if (model.qdevice?.value.state !== 'failed') return undefined
+  const { node, value } = model.qdevice
+  if (hasJustBooted(model, node)) return `${node} has just booted.`
+  const isExpectedDown = value.words === QDEVICE_STOPPED_MESSAGE && evidence.nodesExpectedDown?.includes(node) === true
+  return stops[node] !== undefined || isExpectedDown ? `${node} is shutting down or in maintenance.` : undefined
+}

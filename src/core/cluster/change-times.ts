@@ -1,0 +1,63 @@
+import type { QDevice } from '../state/features/update-observation.ts'
+import { elapsedMs, type Instant } from '../time.ts'
+import type { ClusterStatus, HaStatus, Section, TimedReading } from './types.ts'
+
+/** For each kind of polled data, a function that extracts the values on which nodes can disagree. */
+const FACT_EXTRACTORS: Readonly<Partial<Record<Section, (value: never) => Readonly<Record<string, unknown>>>>> = {
+  status: ({ quorate, configVersion, members }: ClusterStatus) => ({
+    quorum: quorate,
+    configuration: configVersion,
+    ...Object.fromEntries(members.map(({ name, online }) => [memberFactKey(name), online])),
+  }),
+  qdevice: ({ state }: QDevice) => ({ qdevice: state === 'none' }),
+  ha: ({ lrms, maintenanceWanted }: HaStatus) =>
+    Object.fromEntries(lrms.map(({ node }) => [maintenanceFactKey(node), maintenanceWanted?.includes(node) === true])),
+}
+
+export function maintenanceFactKey(node: string): string {
+  return `maintenance ${node}`
+}
+
+/** The key under which the time of the first reading is stored. */
+export const FIRST_READ_KEY = 'watched'
+
+export function memberFactKey(node: string): string {
+  return `member ${node}`
+}
+
+/** Records in a new reading when each compared value last changed, based on the previous reading `before`. */
+export function withChangeTimes<T>(
+  section: Section,
+  before: TimedReading<T> | undefined,
+  reading: TimedReading<T>,
+): TimedReading<T> {
+  const extractFacts = FACT_EXTRACTORS[section] as ((value: T) => Readonly<Record<string, unknown>>) | undefined
+  if (extractFacts === undefined) return reading
+  if (before === undefined) return { ...reading, since: { [FIRST_READ_KEY]: reading.at } }
+  const previousFacts = extractFacts(before.value)
+  const since = Object.entries(extractFacts(reading.value)).flatMap(([factKey, factValue]): [string, Instant][] => {
+    const at = previousFacts[factKey] === factValue ? before.since?.[factKey] : reading.at
+    return at === undefined ? [] : [[factKey, at]]
+  })
+  return {
+    ...reading,
+    since: { [FIRST_READ_KEY]: before.since?.[FIRST_READ_KEY] ?? before.at, ...Object.fromEntries(since) },
+  }
+}
+
+/** The maximum time between two nodes reporting the same change. */
+const MAX_REPORTING_LAG_MS = 5_000
+
+type ReadingTimes = Pick<TimedReading<unknown>, 'at' | 'since'>
+
+/**
+ * Reports whether two nodes reported conflicting values at the same time. Nodes are polled at different times, so a
+ * reading from before a change does not contradict one from after it.
+ */
+export function areReadingsConcurrent(a: ReadingTimes, b: ReadingTimes, factKey: string): boolean {
+  const earlierReadAt = elapsedMs(a.at, b.at) < 0 ? b.at : a.at
+  return [a, b].every(({ since }) => {
+    const changedAt = since?.[factKey]
+    return changedAt === undefined || elapsedMs(changedAt, earlierReadAt) >= MAX_REPORTING_LAG_MS
+  })
+}

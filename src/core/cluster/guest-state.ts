@@ -1,0 +1,50 @@
+import type { ClusterModel, GuestModel } from './model-types.ts'
+import type { ReplicationStatus } from './types.ts'
+
+/**
+ * Matches the tags that silence a guest's alerts. The tags are joined by `;`, as in the metrics, so that Prometheus
+ * rules can use the same pattern.
+ */
+export const SILENCING_TAGS_PATTERN = /^(?:.*;)?(?:no-alert|maintenance)(?:;.*)?$/
+
+export function isSilenced({ tags }: Pick<GuestModel, 'tags'>): boolean {
+  return SILENCING_TAGS_PATTERN.test(tags.join(';'))
+}
+
+/** Reports whether HA manages the guest, in which case only HA may start and stop it. */
+export function isManagedByHa({ ha, row }: GuestModel): boolean {
+  return ha !== undefined
+    ? ha.state !== 'ignored' && ha.requestState !== 'ignored'
+    : row.haState !== undefined && row.haState !== 'ignored'
+}
+
+/** Reports whether a guest should run, by its requested HA state or else by `onboot`. Returns undefined if unknown. */
+export function shouldRun(guest: GuestModel): boolean | undefined {
+  if (guest.template) return false
+  if (!isManagedByHa(guest)) return guest.onboot
+  if (guest.ha === undefined) return guest.row.haState === 'started' ? true : undefined
+  const { requestState, state } = guest.ha
+  return requestState === undefined ? state === 'started' : requestState === 'started'
+}
+
+/**
+ * Explains why a replication job is not expected to run now, or returns undefined if it is. `nodesExpectedDown` lists the nodes
+ * that are out of service on purpose.
+ */
+export function explainIdleReplication(
+  { id, idle, source, target }: ReplicationStatus,
+  { nodes }: Pick<ClusterModel, 'nodes'>,
+  nodesExpectedDown: readonly string[] = [],
+): string | undefined {
+  const expectedDownNode = [source, target].find((node) => nodesExpectedDown.includes(node))
+  if (expectedDownNode !== undefined) return `${expectedDownNode} is in maintenance or was switched off on purpose.`
+  if (idle !== undefined) return `Replication job ${id} is ${idle}.`
+  const maintenanceNode = nodes.find(({ name, inMaintenance }) => inMaintenance && (name === target || name === source))
+  return maintenanceNode === undefined ? undefined : `${maintenanceNode.name} is in maintenance.`
+}
+
+/** Returns the name by which people know a guest, such as `web1 (100)`. `id` is `qemu/100`, or HA's `vm:100`. */
+export function formatGuestName({ id, name }: Pick<GuestModel, 'id' | 'name'>): string {
+  const vmid = id.replace(/^.*[/:]/, '')
+  return `${name === '' || name === vmid || name === id ? 'guest' : name} (${vmid})`
+}

@@ -1,0 +1,181 @@
+import type { QuorumMargin } from '../state/features/update-observation.ts'
+import { elapsedMs } from '../time.ts'
+import type { ViewQuality } from './agreement.ts'
+import { maintenanceFactKey } from './change-times.ts'
+import type { NodeModel } from './model-types.ts'
+import { SECTIONS } from './sections.ts'
+import { getNodeReading, type TrustedReading, type ViewContext, type ViewField } from './trusted-readings.ts'
+import type { ClusterStatus, HaStatus, Member, NodeUpdates, NodeView, Resources } from './types.ts'
+
+export type NodeModelInputs = {
+  readonly asked: ViewContext
+  readonly believed: ClusterStatus | undefined
+  readonly margin: QuorumMargin | undefined
+  readonly ha: TrustedReading<HaStatus> | undefined
+  /** The HA status in the cluster file system of the responding nodes. It stops changing when they lose quorum. */
+  readonly lastHa: HaStatus | undefined
+  readonly resources: TrustedReading<Resources> | undefined
+}
+
+/** Builds a model of every node that has an API endpoint or that any node lists as a cluster member. */
+export function buildNodeModels(sources: NodeModelInputs): readonly NodeModel[] {
+  const { asked, believed } = sources
+  const views = Object.values(asked.views.views)
+  const names = new Set<string>([
+    ...(believed?.members.map(({ name }) => name) ?? []),
+    ...views.map(({ node }) => node),
+    // If no node with quorum has responded recently, fall back to the last reported list of members.
+    ...(believed === undefined
+      ? views.flatMap(({ status }) => status?.value.members.map(({ name }) => name) ?? [])
+      : []),
+  ])
+  return [...names].sort().map((name) => buildNodeModel(name, sources))
+}
+
+function buildNodeModel(name: string, sources: NodeModelInputs): NodeModel {
+  const { asked, believed, margin, ha, lastHa, resources } = sources
+  const view = asked.views.views[name]
+  const ratedView = asked.viewComparison.views[name]
+  const member = believed?.members.find((candidate) => candidate.name === name) ?? lastKnownMember(asked, name)
+  // A node that is missing from the trusted member list has been removed from the cluster.
+  const online = believed?.members.some((candidate) => candidate.name === name && candidate.online)
+  const row = online === true ? resources?.value.nodes.find(({ node }) => node === name) : undefined
+  const lrm = ha?.value.lrms.find(({ node }) => node === name)
+  const haState = ha?.value.nodeStates[name]
+  const isPresent = isNodePresent(name, asked)
+  return {
+    name,
+    nodeId: member?.nodeId,
+    ip: member?.ip,
+    online,
+    standing: ratedView?.standing ?? 'silent',
+    asked: view !== undefined,
+    endpoint: view?.endpoint,
+    viewAgeMs: ratedView?.ageMs,
+    costsQuorum: margin?.isQuorumCritical[name],
+    haState,
+    lrm,
+    inMaintenance: isInHaMaintenance(name, lastHa, isPresent),
+    isPresent,
+    stopping: stopKindFromLrm(name, lastHa, isPresent, isLeavingMaintenance(name, asked)),
+    row,
+    ...selfReportedFields(asked, view, online, row?.uptimeS),
+    errors: view?.errors ?? {},
+    sectionAgesMs: view === undefined ? {} : computeSectionAges(asked, view),
+  }
+}
+
+function isNodePresent(name: string, { views, viewComparison }: ViewContext): boolean | undefined {
+  const findNewestView = (standing: ViewQuality) =>
+    Object.values(viewComparison.views)
+      .filter((view) => view.node !== name && view.standing === standing)
+      .sort((a, b) => (a.ageMs ?? 0) - (b.ageMs ?? 0))[0]
+  const peerView = findNewestView('fresh') ?? findNewestView('no-quorum')
+  if (peerView !== undefined) return peerView.sees.includes(name)
+  const ownView = views.views[name]
+  if (ownView?.status === undefined) return undefined
+  const standing = viewComparison.views[name]?.standing
+  if (ownView.errors.status === undefined && (standing === 'fresh' || standing === 'no-quorum')) return true
+  // The node does not respond. Unless it is standalone, its presence is unknown, because it may still be connected to
+  // other nodes that the watchdog cannot reach.
+  return ownView.status.value.members.length === 1 ? false : undefined
+}
+
+/**
+ * Reports whether a node is in HA maintenance mode. If it is unknown who requested it, an operator is assumed to have
+ * done so.
+ */
+function isInHaMaintenance(name: string, ha: HaStatus | undefined, isPresent: boolean | undefined): boolean {
+  if (ha === undefined) return false
+  const { maintenanceWanted } = ha
+  const reportsMaintenance =
+    ha.nodeStates[name] === 'maintenance' || /^maintenance/.test(findLrm(name, ha)?.state ?? '')
+  return (
+    maintenanceWanted?.includes(name) === true ||
+    (reportsMaintenance && (maintenanceWanted === undefined || isPresent === true))
+  )
+}
+
+/**
+ * Infers from the mode of a node's local resource manager (LRM) whether the node is rebooting or shutting down. The LRM
+ * records its mode before it stops, and the mode remains until the next start (pve-ha-manager, PVE/HA/LRM.pm,
+ * `shutdown_request`). Journals are more reliable, because some policies record a reboot as a shutdown, and a package
+ * update also sets restart mode. If the LRM enters maintenance mode without an operator's request, either kind of stop
+ * may follow. That case is treated as a reboot, which has the shorter grace period.
+ */
+function stopKindFromLrm(
+  name: string,
+  ha: HaStatus | undefined,
+  isPresent: boolean | undefined,
+  isLeaving: boolean,
+): NodeModel['stopping'] {
+  const lrm = ha && findLrm(name, ha)
+  if (lrm === undefined) return undefined
+  const { mode, state } = lrm
+  // Ignore the status text of an offline node, because it has not been updated since the node went down.
+  const statusText = isPresent === true && !lrm.dead ? `${state} ${lrm.words}` : ''
+  if (mode === 'restart' || /\bre(?:start|boot) mode\b/.test(statusText)) return 'rebooting'
+  if (mode === 'shutdown' || /\bshutdown (?:mode|request)\b/.test(statusText)) return 'shut-down'
+  const maintenanceNodes = ha?.maintenanceWanted
+  if (maintenanceNodes === undefined || maintenanceNodes.includes(name) || isLeaving) return undefined
+  return mode === 'maintenance' || state.startsWith('maintenance') ? 'rebooting' : undefined
+}
+
+/** An LRM needs about 20 s to notice that maintenance was withdrawn (`update_service_status` in PVE/HA/LRM.pm). */
+const MAINTENANCE_EXIT_DELAY_MS = 60_000
+
+function isLeavingMaintenance(name: string, { views, now }: ViewContext): boolean {
+  return Object.values(views.views).some(({ ha }) => {
+    const changedAt = ha?.since?.[maintenanceFactKey(name)]
+    return changedAt !== undefined && elapsedMs(changedAt, now) < MAINTENANCE_EXIT_DELAY_MS
+  })
+}
+
+function findLrm(name: string, ha: HaStatus) {
+  return ha.lrms.find(({ node }) => node === name)
+}
+
+/** Returns the fields that come from the node's own endpoint. */
+function selfReportedFields(
+  context: ViewContext,
+  view: NodeView | undefined,
+  online: boolean | undefined,
+  rowUptimeS: number | undefined,
+) {
+  const getReading = <F extends ViewField>(field: F) =>
+    view === undefined ? undefined : getNodeReading(context, view, field)
+  const own = getReading('own')
+  const status = own?.fresh === true ? own.value : undefined
+  const updates = getReading('updates')
+  return {
+    own,
+    uptimeS: status?.uptimeS ?? (online === true ? rowUptimeS : undefined),
+    version: getReading('version')?.value.version ?? own?.value.pveVersion,
+    kernel: own?.value.kernel,
+    updates,
+    rebootRequired: updates && isRebootRequired(updates.value),
+    certificates: getReading('certificates'),
+    services: getReading('services'),
+    clockOffsetS:
+      status?.clockS === undefined || status.clockOursS === undefined ? undefined : status.clockS - status.clockOursS,
+  }
+}
+
+/** Reports whether a newer kernel is installed. Returns undefined if the running kernel is not from Proxmox. */
+function isRebootRequired({ runningKernel, newestKernel }: NodeUpdates): boolean | undefined {
+  if (runningKernel === undefined || newestKernel === undefined || !runningKernel.endsWith('-pve')) return undefined
+  return runningKernel !== newestKernel
+}
+
+function lastKnownMember(context: ViewContext, name: string): Member | undefined {
+  const views = Object.values(context.views.views)
+  return views.flatMap(({ status }) => status?.value.members ?? []).find((member) => member.name === name)
+}
+
+function computeSectionAges({ now }: ViewContext, view: NodeView): NodeModel['sectionAgesMs'] {
+  const ages = SECTIONS.flatMap((section) => {
+    const reading = view[section === 'node' ? 'own' : section]
+    return reading === undefined ? [] : [[section, elapsedMs(reading.at, now)] as const]
+  })
+  return Object.fromEntries(ages)
+}

@@ -1,0 +1,125 @@
+import type { ClusterPeerStatus } from '../state/types.ts'
+import { addMs, type Instant } from '../time.ts'
+import type { CleanStop } from './clean-stops.ts'
+import { describeCriticalTasksByNode } from './critical-tasks.ts'
+import { DEFAULT_POLL_MS } from './freshness.ts'
+import { detectHaTransition } from './ha-transition.ts'
+import { type ClusterHost, findUnmatchedHosts, matchNodesToHosts } from './host-matching.ts'
+import { buildClusterModel } from './model.ts'
+import type { ClusterModel, GuestModel, NodeModel } from './model-types.ts'
+import { summarizePeerReports } from './peer-reports.ts'
+import { findBlockingStorageProblem } from './storage-problems.ts'
+import type { ClusterViews } from './types.ts'
+
+/**
+ * Additional inputs, including each node's intentional shutdown or reboot as detected from its journal or from the
+ * cluster state.
+ */
+export type PeerViewOptions = { readonly cleanStops?: Readonly<Record<string, CleanStop>>; readonly pollMs?: number }
+export type PeerViewInputs = PeerViewOptions & {
+  readonly views: ClusterViews
+  /** The hosts that are not configured in any monitored cluster. */
+  readonly externalHosts?: readonly ClusterHost[]
+}
+
+/**
+ * Returns the cluster state that the power cycle safety checks use, or undefined until a node has reported its status.
+ */
+export function buildPeerView(
+  views: ClusterViews,
+  hosts: readonly ClusterHost[],
+  ownAddresses: readonly string[],
+  now: Instant,
+  options: PeerViewOptions = {},
+): ClusterPeerStatus | undefined {
+  return buildPeerViewFromModel(buildClusterModel(views, now, options.pollMs ?? DEFAULT_POLL_MS), hosts, ownAddresses, {
+    ...options,
+    views,
+  })
+}
+
+export function buildPeerViewFromModel(
+  model: ClusterModel,
+  hosts: readonly ClusterHost[],
+  ownAddresses: readonly string[],
+  { cleanStops = {}, views: rawViews, externalHosts }: PeerViewInputs,
+): ClusterPeerStatus | undefined {
+  const { views, believed, uncertaintyReason } = model.viewComparison
+  const at = believed === undefined ? latestPollTime(Object.values(views)) : views[believed]?.at
+  if (at === undefined) return undefined
+  const hostByNode = matchNodesToHosts(model.nodes, hosts)
+  const toHosts = (nodes: readonly string[]) => nodes.flatMap((node) => hostByNode.get(node) ?? [])
+  const byHost = <T>(valuesByNode: Readonly<Record<string, T>>): Readonly<Record<string, T>> =>
+    Object.fromEntries(
+      Object.entries(valuesByNode).flatMap(([node, value]) => toHosts([node]).map((host) => [host, value])),
+    )
+  const hostsMatching = (predicate: (node: NodeModel) => boolean) =>
+    toHosts(model.nodes.filter(predicate).map(({ name }) => name))
+  const { busy, fenced } = detectHaTransition(model)
+  const stops = excludePresentNodes(cleanStops, model.nodes)
+  const isStopped = (node: string) => stops[node]?.kind === 'shut-down'
+  const peerReports = model.nodes.map(({ name }) => [
+    name,
+    summarizePeerReports(name, model, rawViews, (node) => hostByNode.get(node), isStopped),
+  ])
+  const hostNodePairs = [...hostByNode].filter(([node, host]) => node !== host).map(([node, host]) => [host, node])
+  const unmatched = findUnmatchedHosts(model, hosts, externalHosts)
+  const ownNodes = model.guests.filter((guest) => isWatchdogGuest(guest, ownAddresses)).map(({ node }) => node)
+  return {
+    at,
+    ...(hostNodePairs.length > 0 && { nodeNames: Object.fromEntries(hostNodePairs) }),
+    ...(unmatched.size > 0 && {
+      unmatched: Object.fromEntries(unmatched),
+      ownNodeWithoutHost: ownNodes.find((node) => !hostByNode.has(node)),
+    }),
+    quorate: believed !== undefined,
+    nodes: hostsMatching(() => true),
+    members: hostsMatching(({ online }) => online === true),
+    viewsDisagree: uncertaintyReason,
+    haBusy: busy,
+    fencedNodes: toHosts(fenced),
+    // This lists only online nodes, because an offline node has no vote to lose.
+    costsQuorum: hostsMatching(({ costsQuorum }) => costsQuorum === true),
+    storageTrouble: findBlockingStorageProblem(model),
+    tasks: byHost(describeCriticalTasksByNode(model)),
+    cleanStops: byHost(stops),
+    inMaintenance: hostsMatching(({ inMaintenance }) => inMaintenance),
+    carriesUs: toHosts(ownNodes),
+    boots: byHost(computeBootTimes(model.nodes)),
+    size: model.nodes.length,
+    words: byHost(Object.fromEntries(peerReports)),
+  }
+}
+
+function computeBootTimes(nodes: readonly NodeModel[]): NonNullable<ClusterPeerStatus['boots']> {
+  const entries = nodes.flatMap(({ name, own }) => {
+    if (own === undefined) return []
+    return [[name, { at: addMs(own.at, -own.value.uptimeS * 1000), readAt: own.at }] as const]
+  })
+  return Object.fromEntries(entries)
+}
+
+/**
+ * Removes the recorded shutdowns and reboots of nodes that are online, because those nodes have either not stopped yet
+ * or are already back.
+ */
+function excludePresentNodes(stops: Readonly<Record<string, CleanStop>>, nodes: readonly NodeModel[]) {
+  const presentNodes = new Set(nodes.filter(({ isPresent }) => isPresent === true).map(({ name }) => name))
+  return Object.fromEntries(Object.entries(stops).filter(([node]) => !presentNodes.has(node)))
+}
+
+function latestPollTime(views: readonly { readonly at?: Instant; readonly ageMs?: number }[]): Instant | undefined {
+  const polledViews = views.filter(({ at }) => at !== undefined)
+  return polledViews.sort((a, b) => (a.ageMs ?? 0) - (b.ageMs ?? 0))[0]?.at
+}
+
+/**
+ * Reports whether a guest runs this watchdog. Stopped guests are excluded, because a clone or an old copy may have the
+ * same address.
+ */
+export function isWatchdogGuest(
+  { addresses, running, template }: GuestModel,
+  ownAddresses: readonly string[],
+): boolean {
+  return !template && running !== false && addresses.some((address) => ownAddresses.includes(address))
+}

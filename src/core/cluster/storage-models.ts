@@ -1,0 +1,66 @@
+import type { StorageModel } from './model-types.ts'
+import { getNodeReading, type TrustedReading, type ViewContext } from './trusted-readings.ts'
+import type { Resources, StorageRow, StorageStatus } from './types.ts'
+
+export type StorageModelInputs = {
+  readonly asked: ViewContext
+  readonly resources: TrustedReading<Resources> | undefined
+  readonly isOnline: (node: string) => boolean
+}
+
+/** Builds the storages of each node from its own recent report, or else from the cluster's resource rows. */
+export function buildStorageModels(sources: StorageModelInputs): readonly StorageModel[] {
+  const modelsByKey = new Map<string, StorageModel>()
+  for (const row of sources.resources?.value.storages ?? []) {
+    modelsByKey.set(`${row.node}/${row.storage}`, fromResourceRow(row, sources))
+  }
+  for (const view of Object.values(sources.asked.views.views)) {
+    const reading = getNodeReading(sources.asked, view, 'storage')
+    if (reading?.fresh !== true || !sources.isOnline(view.node)) continue
+    for (const status of reading.value) {
+      const key = `${view.node}/${status.storage}`
+      if (status.enabled) modelsByKey.set(key, fromNodeStatus(view.node, status, reading.ageMs, modelsByKey.get(key)))
+      else modelsByKey.delete(key)
+    }
+  }
+  return [...modelsByKey.values()].sort((a, b) => (storageSortKey(a) < storageSortKey(b) ? -1 : 1))
+}
+
+const storageSortKey = ({ storage, node }: StorageModel) => `${storage}/${node}`
+
+function fromResourceRow(row: StorageRow, { resources, isOnline }: StorageModelInputs): StorageModel {
+  const isStatusKnown = resources?.fresh === true && isOnline(row.node) && row.status !== 'unknown'
+  return {
+    storage: row.storage,
+    node: row.node,
+    type: row.pluginType,
+    content: row.content,
+    shared: row.shared,
+    active: isStatusKnown ? row.status === 'available' : undefined,
+    usedBytes: row.usedBytes,
+    totalBytes: row.totalBytes,
+    ageMs: resources?.ageMs ?? 0,
+  }
+}
+
+/** Proxmox reports the size of an inactive storage as 0, so the last known size is kept. */
+function fromNodeStatus(
+  node: string,
+  status: StorageStatus,
+  ageMs: number,
+  row: StorageModel | undefined,
+): StorageModel {
+  const { storage, type, content, shared, active, totalBytes } = status
+  const sizeSource = totalBytes > 0 || row === undefined ? status : row
+  return {
+    storage,
+    node,
+    type,
+    content,
+    shared,
+    active,
+    usedBytes: sizeSource.usedBytes,
+    totalBytes: sizeSource.totalBytes,
+    ageMs,
+  }
+}

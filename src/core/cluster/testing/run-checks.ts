@@ -1,0 +1,61 @@
+import { CHECKS } from '../../checks/catalog.ts'
+import type { ClusterFacts, OpenAlert } from '../../checks/frame/check.ts'
+import { createClusterContext } from '../../checks/frame/context.ts'
+import {
+  type AlertObservation,
+  type OccurrenceIds,
+  runChecks,
+  toAlertObservations,
+} from '../../checks/frame/evaluate.ts'
+import { updateBootRecords } from '../boots.ts'
+import { updateCleanStopIndicators } from '../clean-stops.ts'
+import type { ExternalFacts } from '../external-facts.ts'
+import { buildClusterModel } from '../model.ts'
+import type { ClusterViews } from '../types.ts'
+import { buildClusterViews, NOW, type TestClusterSpec } from './lab.ts'
+
+export function buildClusterFacts(
+  views: ClusterViews,
+  evidence: ExternalFacts = {},
+  before: Partial<ClusterFacts> = {},
+): ClusterFacts {
+  const model = buildClusterModel(views, before.model?.at ?? NOW)
+  return {
+    model,
+    boots: updateBootRecords(before.boots ?? {}, model),
+    stops: updateCleanStopIndicators(before.stops ?? {}, model),
+    evidence,
+  }
+}
+
+/** Runs all checks of a cluster that need no readings. */
+export function evaluateClusterRules(
+  facts: ClusterFacts,
+  open: readonly OpenAlert[],
+  occurrenceIds: OccurrenceIds = {},
+) {
+  return toAlertObservations(
+    runChecks('cluster', CHECKS.cluster, createClusterContext(facts.model, { ...facts, open })),
+    occurrenceIds,
+  )
+}
+
+export function evaluateClusterFindings(
+  spec: TestClusterSpec,
+  open: readonly OpenAlert[] = [],
+  externalFacts: ExternalFacts = {},
+  occurrenceIds: OccurrenceIds = {},
+) {
+  return evaluateClusterRules(buildClusterFacts(buildClusterViews(spec), externalFacts), open, occurrenceIds).findings
+}
+
+/** Returns `NAME SUBJECT` for each condition that is true. */
+export function activeAlertKeys(findings: readonly AlertObservation[]): string[] {
+  return findings.filter(({ holds }) => holds).map(({ name, subject }) => `${name} ${subject}`)
+}
+
+export function clearedAlertKeys(findings: readonly AlertObservation[]): string[] {
+  return findings.filter(({ holds }) => !holds).map(({ name, subject }) => `${name} ${subject}`)
+}
+
+export const buildOpenAlert = (name: string, subject: string, firing = true): OpenAlert => ({ name, subject, firing })

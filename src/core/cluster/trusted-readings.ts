@@ -1,0 +1,56 @@
+import { elapsedMs, type Instant } from '../time.ts'
+import type { ViewComparison } from './agreement.ts'
+import { DEFAULT_POLL_MS, isFresh } from './freshness.ts'
+import type { ClusterViews, NodeView, Section, TimedReading } from './types.ts'
+
+/** A reading that is trusted for the whole cluster, and the node that reported it. */
+export type TrustedReading<T> = {
+  readonly node: string
+  readonly at: Instant
+  readonly ageMs: number
+  /** True if the reading is current. Otherwise it is only the last known value. */
+  readonly fresh: boolean
+  readonly value: T
+  readonly since?: TimedReading<T>['since']
+}
+
+/** The fields of a node's view that hold polled data. The data of the `node` section is stored in the field `own`. */
+export type ViewField = Exclude<Section, 'node'> | 'own'
+export type ViewFieldValue<F extends ViewField> = NonNullable<NodeView[F]>['value']
+
+export type ViewContext = {
+  readonly views: ClusterViews
+  readonly viewComparison: ViewComparison
+  readonly now: Instant
+  readonly pollMs?: number
+}
+
+/**
+ * Returns the newest reading of a cluster-wide field. Nodes without quorum are ignored, because their data about other
+ * nodes may be outdated. If a node has stopped responding, its last reading is still used until it becomes stale.
+ */
+export function newestTrustedReading<F extends ViewField>(
+  context: ViewContext,
+  field: F,
+): TrustedReading<ViewFieldValue<F>> | undefined {
+  let best: TrustedReading<ViewFieldValue<F>> | undefined
+  for (const view of Object.values(context.views.views)) {
+    if (context.viewComparison.views[view.node]?.quorate !== true) continue
+    const reading = getNodeReading(context, view, field)
+    if (reading !== undefined && (best === undefined || reading.ageMs < best.ageMs)) best = reading
+  }
+  return best
+}
+
+/** Returns the latest value that one particular node reported for a field. */
+export function getNodeReading<F extends ViewField>(
+  context: ViewContext,
+  view: NodeView,
+  field: F,
+): TrustedReading<ViewFieldValue<F>> | undefined {
+  const timedReading = view[field] as TimedReading<ViewFieldValue<F>> | undefined
+  if (timedReading === undefined) return undefined
+  const { now, pollMs = DEFAULT_POLL_MS } = context
+  const fresh = isFresh(field === 'own' ? 'node' : field, timedReading, now, pollMs)
+  return { node: view.node, ...timedReading, ageMs: elapsedMs(timedReading.at, now), fresh }
+}

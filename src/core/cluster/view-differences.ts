@@ -1,0 +1,111 @@
+import { formatList } from '../format.ts'
+import { areReadingsConcurrent, memberFactKey } from './change-times.ts'
+import type { ClusterStatus, TimedReading } from './types.ts'
+
+/** A point on which the nodes currently disagree about the state of the cluster. */
+export type ViewDifference = {
+  readonly about: 'membership' | 'quorum' | 'configuration'
+  /** If the nodes disagree about membership, the node that only some of them list as a member. */
+  readonly node?: string
+  readonly sentence: string
+}
+
+/** One node's view of the cluster, reduced to the fields that are compared. */
+export type ComparableView = {
+  readonly node: string
+  readonly status: ClusterStatus
+  readonly quorate: boolean
+  readonly read: Pick<TimedReading<ClusterStatus>, 'at' | 'since'>
+}
+
+/**
+ * Describes how the nodes' views of the cluster differ. Also returns the first difference that suggests that the
+ * trusted view may be wrong.
+ */
+export function findViewDifferences(views: readonly ComparableView[]): {
+  differences: readonly ViewDifference[]
+  uncertaintyReason?: string
+} {
+  const names = [...new Set(views.flatMap(({ status }) => status.members.map(({ name }) => name)))].sort()
+  const members = names.flatMap((name) => findMembershipDifferences(views, name))
+  const differences = [...members, ...findQuorumDifferences(views), ...findConfigDifferences(views)]
+  return {
+    differences: differences.map(({ isMembershipDisputed: _, ...difference }) => difference),
+    uncertaintyReason: members.find(({ isMembershipDisputed }) => isMembershipDisputed)?.sentence,
+  }
+}
+
+type ClassifiedDifference = ViewDifference & { readonly isMembershipDisputed: boolean }
+
+function findMembershipDifferences(views: readonly ComparableView[], name: string): ClassifiedDifference[] {
+  const [viewsWithNode, viewsWithoutNode] = partitionConflictingViews(views, memberFactKey(name), (view) =>
+    listsAsOnline(view, name),
+  )
+  if (viewsWithNode.length === 0 || viewsWithoutNode.length === 0) return []
+  // A node without quorum always lists itself as a member, and often lists no other node. Neither fact is a reason to
+  // distrust the nodes that have quorum.
+  const credibleViews = viewsWithNode.filter((view) => view.quorate || view.node !== name)
+  return [
+    {
+      about: 'membership',
+      node: name,
+      sentence: `${formatNodeNames(viewsWithNode)} ${conjugateSee(viewsWithNode)} ${name} as a member, but ${formatNodeNames(viewsWithoutNode)} ${conjugateDoNot(viewsWithoutNode)}.`,
+      isMembershipDisputed: credibleViews.length > 0 && viewsWithoutNode.some(({ quorate }) => quorate),
+    },
+  ]
+}
+
+function findQuorumDifferences(views: readonly ComparableView[]): ClassifiedDifference[] {
+  const [quorateViews, inquorateViews] = partitionConflictingViews(views, 'quorum', ({ quorate }) => quorate)
+  if (quorateViews.length === 0 || inquorateViews.length === 0) return []
+  const sentence = `${formatNodeNames(quorateViews)} ${quorateViews.length > 1 ? 'have' : 'has'} quorum, but ${formatNodeNames(inquorateViews)} ${conjugateDoNot(inquorateViews)}.`
+  return [{ about: 'quorum', sentence, isMembershipDisputed: false }]
+}
+
+function findConfigDifferences(views: readonly ComparableView[]): ClassifiedDifference[] {
+  const byVersion = new Map<number, ComparableView[]>()
+  const differs = (view: ComparableView) => (other: ComparableView) =>
+    view.status.configVersion !== other.status.configVersion &&
+    areReadingsConcurrent(view.read, other.read, 'configuration')
+  for (const view of views.filter((candidate) => views.some(differs(candidate)))) {
+    const { configVersion } = view.status
+    if (configVersion !== undefined) byVersion.set(configVersion, [...(byVersion.get(configVersion) ?? []), view])
+  }
+  if (byVersion.size < 2) return []
+  const descriptions = [...byVersion]
+    .sort(([a], [b]) => b - a)
+    .map(([version, versionViews]) => `version ${version} on ${formatNodeNames(versionViews)}`)
+  return [
+    {
+      about: 'configuration',
+      sentence: `corosync.conf differs: ${formatList(descriptions)}.`,
+      isMembershipDisputed: false,
+    },
+  ]
+}
+
+/**
+ * Splits the nodes into those that report a given fact as true and those that report it as false. Nodes that were last
+ * polled before the fact changed are ignored.
+ */
+function partitionConflictingViews(
+  views: readonly ComparableView[],
+  factKey: string,
+  predicate: (view: ComparableView) => boolean,
+): [ComparableView[], ComparableView[]] {
+  const isContradicted = (view: ComparableView) =>
+    views.some((other) => predicate(other) !== predicate(view) && areReadingsConcurrent(view.read, other.read, factKey))
+  const conflictingViews = views.filter(isContradicted)
+  return [conflictingViews.filter(predicate), conflictingViews.filter((view) => !predicate(view))]
+}
+
+function listsAsOnline({ status }: ComparableView, node: string): boolean {
+  return status.members.some(({ name, online }) => name === node && online)
+}
+
+function formatNodeNames(views: readonly ComparableView[]): string {
+  return formatList(views.map(({ node }) => node).sort())
+}
+
+const conjugateSee = (views: readonly ComparableView[]) => (views.length > 1 ? 'see' : 'sees')
+const conjugateDoNot = (views: readonly ComparableView[]) => (views.length > 1 ? 'do not' : 'does not')

@@ -1,0 +1,32 @@
+/**
+ * Matches characters that could mislead a terminal or its reader: control characters (including 8-bit ones, since
+ * U+009B acts like ESC [), bidirectional marks and invisible characters. It spares newlines, tabs, and characters that
+ * languages and emoji need: joiners (Persian, Indic scripts), the soft hyphen, and the number signs of Arabic and
+ * Syriac.
+ */
+const INVISIBLE_CHARACTERS =
+  /(?![\n\t\u00ad\u0600-\u0605\u06dd\u070f\u0890\u0891\u08e2\u{110bd}\u{110cd}]|\u200c|\u200d)[\p{Cc}\p{Cf}\p{Cs}\p{Zl}\p{Zp}]/gu
+
+/**
+ * Escapes control and invisible characters in the form `\u001b`. This is also a valid JSON escape, so a JSON document
+ * still parses to the same value.
+ */
+export function escapeInvisible(text: string): string {
+  return text.replace(INVISIBLE_CHARACTERS, escapeCharacter)
+}
+
+/** Escapes one character. Code points above U+FFFF become a surrogate pair, as in JSON. */
+function escapeCharacter(character: string): string {
+  const units = Array.from({ length: character.length }, (_, index) => character.charCodeAt(index))
+  return units.map((unit) => `\\u${unit.toString(16).padStart(4, '0')}`).join('')
+}
+
+/** Converts untrusted text from a device or the network to a single line without terminal control characters. */
+export function sanitizeLine(text: string): string {
+  return escapeInvisible(text.replaceAll(/[\t-\r\u0085\p{Zl}\p{Zp}]+/gu, ' '))
+}
+
+/** Quotes a text as one word for a POSIX shell. */
+export function shellQuote(text: string): string {
+  return `'${text.replaceAll("'", "'\\''")}'`
+}

@@ -1,0 +1,42 @@
+/** This file formats durations and lists for messages. */
+
+/** Formats a duration in milliseconds, such as `1 min 35 s` for 95000 or `10 min` for 600000. */
+export function formatDurationText(ms: number): string {
+  // Timeouts can be as short as 100 ms, and must not be displayed as 0 s.
+  if (ms >= 100 && ms < 500) return `${Math.round(ms)} ms`
+  const seconds = Math.max(0, Math.round(ms / 1000))
+  if (seconds < 60) return `${seconds} s`
+  const minutes = Math.floor(seconds / 60)
+  if (minutes < 60) return seconds % 60 === 0 ? `${minutes} min` : `${minutes} min ${seconds % 60} s`
+  const hours = Math.floor(minutes / 60)
+  if (hours < 48) return minutes % 60 === 0 ? `${hours} h` : `${hours} h ${minutes % 60} min`
+  return `${Math.floor(hours / 24)} d ${hours % 24} h`
+}
+
+/** Joins words as in `a, b and c`. */
+export function formatList(items: readonly string[]): string {
+  if (items.length < 2) return items.join('')
+  return `${items.slice(0, -1).join(', ')} and ${items[items.length - 1]}`
+}
+
+/** Names a guest as Proxmox does, such as `web1 (100)` for the ID `qemu/100`. */
+export function guestTitle(name: string, id: string): string {
+  return name === '' || name === id ? id : `${name} (${id.slice(id.indexOf('/') + 1)})`
+}
+
+/** Replaces guest IDs such as `qemu/100` in a text with names such as `web1 (100)`. Unknown IDs are kept. */
+export function withGuestTitles(text: string, guests: readonly { guest: string; name: string }[]): string {
+  return text.replace(/\b(?:qemu|lxc)\/\d+/g, (id) =>
+    guestTitle(guests.find(({ guest }) => guest === id)?.name ?? '', id),
+  )
+}
+
+/** Removes the final full stop, so that a sentence can be embedded in another. */
+export function asClause(sentence: string): string {
+  return sentence.replace(/\.+$/, '')
+}
+
+/** Formats an amount with its noun, such as `1 round` or `3 rounds`. */
+export function formatCount(amount: number, singular: string, plural = `${singular}s`): string {
+  return `${amount} ${amount === 1 ? singular : plural}`
+}

@@ -1,0 +1,147 @@
+import type { GuestMonitorState, GuestRecoveryPolicy, VmSample } from '../state/features/guests.ts'
+import { elapsedMs, type Instant } from '../time.ts'
+import { type GuestMonitorUpdate, recordPageFaults, recordRunState, resetIfProcessChanged } from './resets.ts'
+
+const MINUTE_MS = 60_000
+/** The agent logs every call inside the guest, so an active VM is queried only this often. */
+const ROUTINE_AGENT_POLL_MS = 5 * MINUTE_MS
+const MIN_MISSED_PINGS = 3
+/**
+ * If a VM stays active this long while its guest agent does not respond, the agent has stopped and the VM is not hung.
+ */
+const AGENT_STOPPED_AFTER_MS = 10 * MINUTE_MS
+
+/**
+ * Records a status sample of a VM. If the previous sample is older than `maxGapMs`, everything derived from that older
+ * sample is discarded.
+ */
+export function recordSample(
+  before: GuestMonitorState,
+  sample: VmSample,
+  now: Instant,
+  maxGapMs: number,
+): GuestMonitorUpdate {
+  const current = resetIfProcessChanged(before, sample)
+  const { sampledAt } = current.observations
+  const monitor =
+    sampledAt !== undefined && elapsedMs(sampledAt, now) > maxGapMs ? { ...current, observations: {} } : current
+  const { record, observations } = recordPageFaults(recordActivity(monitor, sample, now), sample, now)
+  return recordRunState({ record, observations: { ...observations, sample, sampledAt: now } }, sample, now)
+}
+
+function recordActivity(
+  monitor: GuestMonitorState,
+  { state, activityBytes }: VmSample,
+  now: Instant,
+): GuestMonitorState {
+  const { record, observations } = monitor
+  if (state !== 'running') return { record, observations: { ...observations, inactiveSince: undefined, misses: 0 } }
+  if (observations.inactiveSince === undefined) return { record, observations: { ...observations, inactiveSince: now } }
+  return activityBytes === observations.sample?.activityBytes ? monitor : markAlive(monitor, now)
+}
+
+function markAlive({ record, observations }: GuestMonitorState, now: Instant): GuestMonitorState {
+  const isAgentStopped =
+    observations.agentLostAt !== undefined && elapsedMs(observations.agentLostAt, now) >= AGENT_STOPPED_AFTER_MS
+  return {
+    record: isAgentStopped ? { ...record, run: { ...record.run, agentAnswered: false } } : record,
+    observations: { ...observations, lastAliveAt: now, inactiveSince: now, misses: 0, areProbesDown: false },
+  }
+}
+
+/**
+ * Records an agent ping. `answered` is undefined if the ping never reached the guest, which is not evidence of a hang.
+ */
+export function recordAgentPing(
+  { record, observations }: GuestMonitorState,
+  answered: boolean | undefined,
+  policy: GuestRecoveryPolicy,
+  now: Instant,
+): GuestMonitorState {
+  if (answered !== true) {
+    const misses = answered === false ? (observations.misses ?? 0) + 1 : 0
+    const agentLostAt = observations.agentLostAt ?? now
+    return { record, observations: { ...observations, misses, agentLostAt, healthySince: undefined } }
+  }
+  const healthySince = observations.healthySince ?? now
+  const outageResets = elapsedMs(healthySince, now) >= policy.clearAfterHealthyMs ? 0 : record.outageResets
+  const run = { ...record.run, agentAnswered: true }
+  return markAlive(
+    {
+      record: { ...record, outageResets, run },
+      observations: { ...observations, healthySince, agentLostAt: undefined },
+    },
+    now,
+  )
+}
+
+/**
+ * The addresses that replied to probes, and those that did not. An address that could not be probed is in neither list.
+ */
+export type ProbeReplies = { readonly responded: readonly string[]; readonly dead: readonly string[] }
+
+/** Records probe results. A missing reply counts only if the address used to reply, since a firewall may block it. */
+export function recordProbeReplies(
+  { record, observations }: GuestMonitorState,
+  { responded, dead }: ProbeReplies,
+  now: Instant,
+): GuestMonitorState {
+  if (responded.length > 0) {
+    return markAlive({ record: { ...record, run: { ...record.run, answeredAt: responded } }, observations }, now)
+  }
+  const areProbesDown = record.run.answeredAt?.every((address) => dead.includes(address)) === true
+  return { record, observations: { ...observations, areProbesDown } }
+}
+
+export function inactiveMs({ observations }: GuestMonitorState, now: Instant): number {
+  return observations.inactiveSince === undefined ? 0 : elapsedMs(observations.inactiveSince, now)
+}
+
+/** Reports whether a VM whose agent used to respond has shown no activity for a minute. It may just be idle. */
+export function isPossiblyHung(monitor: GuestMonitorState, now: Instant): boolean {
+  return monitor.record.run.agentAnswered === true && inactiveMs(monitor, now) >= MINUTE_MS
+}
+
+export function isHung(monitor: GuestMonitorState, { afterMs }: GuestRecoveryPolicy, now: Instant): boolean {
+  return (
+    isPossiblyHung(monitor, now) &&
+    inactiveMs(monitor, now) >= afterMs &&
+    (monitor.observations.misses ?? 0) >= MIN_MISSED_PINGS
+  )
+}
+
+type MonitoredGuest = { readonly monitorState: GuestMonitorState }
+
+/**
+ * Selects the VMs whose guest agents are called in this poll. VMs are taken in turn from three queues, so that no queue
+ * is starved: VMs that missed a ping or restarted, inactive VMs, and VMs due for a routine check. Within a queue, the
+ * VM that has waited longest goes first.
+ */
+export function selectGuestsToPoll<T extends MonitoredGuest>(
+  guests: readonly T[],
+  isRecoveryEnabled: boolean,
+  max: number,
+  now: Instant,
+): readonly T[] {
+  const waitedMs = ({ monitorState: { observations } }: T) =>
+    observations.lastCheckedAt ? elapsedMs(observations.lastCheckedAt, now) : Number.MAX_VALUE
+  const selectQueue = (guest: T) => {
+    const { restart, sample, misses = 0 } = guest.monitorState.observations
+    if (sample?.state !== 'running') return 'none'
+    if (restart !== undefined) return 'urgent'
+    if (isRecoveryEnabled && isPossiblyHung(guest.monitorState, now)) return misses > 0 ? 'urgent' : 'still'
+    // Retry sooner after a VM starts, because the first call usually comes before the guest agent is running.
+    return waitedMs(guest) >= (sample.uptimeS * 1000 < ROUTINE_AGENT_POLL_MS ? MINUTE_MS : ROUTINE_AGENT_POLL_MS)
+      ? 'routine'
+      : 'none'
+  }
+  const { urgent, still, routine } = Object.groupBy(
+    guests.toSorted((a, b) => waitedMs(b) - waitedMs(a)),
+    selectQueue,
+  )
+  const turns = Array.from({ length: max }, (_, turn) => [urgent?.[turn], still?.[turn], routine?.[turn]])
+  return turns
+    .flat()
+    .filter((guest) => guest !== undefined)
+    .slice(0, max)
+}

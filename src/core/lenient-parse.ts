@@ -1,0 +1,67 @@
+import { isRecord } from './json.ts'
+
+/**
+ * These helpers parse API responses leniently. Numbers may be strings, booleans may be 0, 1, "1" or true, and fields
+ * vary between versions. No schema is used, because a thousand rows are parsed every few seconds, each field needs its
+ * own default, and a third of the responses do not match the API's own declarations.
+ */
+export type Row = Readonly<Record<string, unknown>>
+
+/** Returns the value if it is an object, and undefined otherwise. */
+export function asRow(value: unknown): Row | undefined {
+  return isRecord(value) ? value : undefined
+}
+
+/** Returns the objects in a list, or undefined if the value is not a list. */
+export function asRows(value: unknown): readonly Row[] | undefined {
+  if (!Array.isArray(value)) return undefined
+  return value.filter(isRecord)
+}
+
+/** Returns undefined if the value is missing, empty or not a number. */
+export function maybeNumber(value: unknown): number | undefined {
+  if (typeof value === 'number') return Number.isFinite(value) ? value : undefined
+  if (typeof value !== 'string' || value.trim() === '') return undefined
+  const number = Number(value)
+  return Number.isFinite(number) ? number : undefined
+}
+
+/** Parses a duration or a size, and returns undefined if it is negative. */
+export function maybeNonNegative(value: unknown): number | undefined {
+  const amount = maybeNumber(value)
+  return amount === undefined || amount < 0 ? undefined : amount
+}
+
+export function numberOrZero(value: unknown): number {
+  return maybeNumber(value) ?? 0
+}
+
+/** Returns undefined if the value is missing or empty. */
+export function maybeText(value: unknown): string | undefined {
+  if (typeof value === 'number') return String(value)
+  return typeof value === 'string' && value !== '' ? value : undefined
+}
+
+export function asText(value: unknown): string {
+  return maybeText(value) ?? ''
+}
+
+export function asBoolean(value: unknown): boolean {
+  return value === true || value === 1 || value === '1' || value === 'true' || value === 'yes' || value === 'on'
+}
+
+/** Returns an object to spread, which omits the key if the value is undefined. */
+export function optional<K extends string, V>(key: K, value: V | undefined): { readonly [P in K]?: V } {
+  return (value === undefined ? {} : { [key]: value }) as { readonly [P in K]?: V }
+}
+
+/** Parses a Proxmox property string such as `a=1,b=2`. A value without a key is stored under `first`. */
+export function parsePropertyString(value: string, defaultKey: string): Readonly<Record<string, string>> {
+  const pairs = value.split(',').map((part): [string, string] => {
+    const separator = part.indexOf('=')
+    return separator === -1
+      ? [defaultKey, part.trim()]
+      : [part.slice(0, separator).trim(), part.slice(separator + 1).trim()]
+  })
+  return Object.fromEntries(pairs)
+}

@@ -1,0 +1,26 @@
+import type { ClusterModel } from '../cluster/model-types.ts'
+
+/**
+ * An LRM without services releases its lock and watchdog after more than 60 rounds of 10 s, starting one round after
+ * the HA manager has dropped the `ignored` services (PVE/HA/LRM.pm, `$max_active_idle_rounds`, unchanged from
+ * pve-ha-manager 3.6.1 to 5.2.0). Until then, losing quorum resets its node.
+ */
+export const LRM_IDLE_MS = 640_000
+
+/**
+ * If an HA local resource manager (LRM) has not written its status for this long, it cannot be holding the watchdog,
+ * because its node would have been reset by now.
+ */
+const STALE_LRM_S = 600
+
+/** Returns the online nodes whose LRM may hold the watchdog. These nodes reset themselves if they lose quorum. */
+export function nodesHoldingWatchdog({ ha, nodes }: Pick<ClusterModel, 'ha' | 'nodes'>): readonly string[] {
+  const { lrms = [], master } = ha?.value ?? {}
+  const newestS = Math.max(master?.timestampS ?? 0, ...lrms.map(({ timestampS }) => timestampS))
+  return lrms
+    .filter(({ node, watchdog, timestampS }) => {
+      const isOnline = nodes.some(({ name, online }) => name === node && online === true)
+      return isOnline && watchdog !== 'standby' && newestS - timestampS < STALE_LRM_S
+    })
+    .map(({ node }) => node)
+}

@@ -1,0 +1,116 @@
+import type { Hold } from '../codes.ts'
+import { formatDurationText, formatList } from '../format.ts'
+import type { DisarmRow } from '../state/features/disarm.ts'
+import type { NodeWatchdogFacts } from './inspection.ts'
+import { isWatchdogMux } from './inspection.ts'
+import { LRM_IDLE_MS } from './lrm.ts'
+import type { DisarmObservation, DisarmRefusal } from './types.ts'
+
+type DisarmTarget = Pick<DisarmRow, 'cluster' | 'node' | 'permanent' | 'acceptsQuorumLoss'>
+
+/** Reports whether HA could fence a node and therefore has to be disarmed. */
+export function needsHaDisarm({ armed, services }: DisarmObservation): boolean {
+  return armed === 'armed' || armed === 'disarming' || services.length > 0
+}
+
+/** Reports whether HA is disarmed or being disarmed although the watchdog did not request it. */
+export function isDisarmedManually({ armed, owners }: DisarmObservation): boolean {
+  return (armed === 'disarmed' || armed === 'disarming') && !owners.some(({ mustUndo }) => mustUndo)
+}
+
+/**
+ * Returns the reason to refuse disarming, if there is one. The check runs when the request arrives, and is repeated
+ * until the first change is made.
+ */
+export function checkDisarm(request: DisarmTarget, observation: DisarmObservation): Hold<DisarmRefusal> | undefined {
+  const { node, cluster } = request
+  if (!observation.trusted) {
+    return disarmRefusal(
+      'not-trusted',
+      `Cannot disarm: no node with quorum has recently reported the status of cluster ${cluster}.`,
+    )
+  }
+  if (!observation.known) return disarmRefusal('no-such-node', `Cluster ${cluster} has no node called ${node}.`)
+  if (observation.busy !== undefined)
+    return disarmRefusal('ha-transition', `${observation.busy} Try again when HA has finished.`)
+  if (observation.armed === 'unknown' && observation.services.length > 0) return haTooOldRefusal(observation.services)
+  if (request.permanent) return checkPermanentDisarm(request, observation)
+  if (needsHaDisarm(observation) || observation.armed === 'disarmed') return undefined
+  if (observation.holding.length > 0)
+    return observation.armed === 'unknown' ? stillHeldRefusal(cluster, observation) : undefined
+  const sentence = `HA in cluster ${cluster} manages no services, so no node fences itself and there is nothing to disarm.`
+  return disarmRefusal('nothing-to-disarm', sentence)
+}
+
+function checkPermanentDisarm(request: DisarmTarget, observation: DisarmObservation): Hold<DisarmRefusal> | undefined {
+  const { node } = request
+  if (!observation.reached) {
+    return disarmRefusal(
+      'no-inside',
+      `SSH access is required to permanently stop watchdog-mux on ${node}. Configure ssh for its cluster.`,
+    )
+  }
+  if (!observation.online) return disarmRefusal('node-away', `${node} is offline in cluster ${request.cluster}.`)
+  if (observation.costsQuorum !== false && !request.acceptsQuorumLoss) {
+    const verb = observation.costsQuorum ? 'would' : 'might'
+    const sentence = `The cluster ${verb} lose quorum if ${node} were reset by accident. Nothing was changed. Use --accept-quorum-loss to proceed anyway.`
+    return disarmRefusal('quorum-cost', sentence)
+  }
+  return observation.inside?.ok === true ? checkMuxCanStop(node, observation.inside.facts) : undefined
+}
+
+/**
+ * Returns the reason not to stop watchdog-mux, based on an inspection of the node. If watchdog-mux still has clients,
+ * the disarm is delayed rather than refused.
+ */
+export function checkMuxCanStop(node: string, facts: NodeWatchdogFacts): Hold<DisarmRefusal> | undefined {
+  if (!facts.root)
+    return disarmRefusal(
+      'not-root',
+      `The SSH user on ${node} is not root and cannot see which process holds the watchdog device.`,
+    )
+  const otherHolder = facts.holders.find((holder) => !isWatchdogMux(holder))
+  if (otherHolder !== undefined) {
+    const sentence = `${otherHolder.command} (PID ${otherHolder.pid}) also holds ${otherHolder.device} on ${node}, so the device would keep running.`
+    return disarmRefusal('device-held', sentence)
+  }
+  if (facts.holders.length === 0) return undefined
+  const unstoppableDevices = facts.devices.filter(({ state, nowayout }) => state !== 'inactive' && nowayout !== false)
+  if (unstoppableDevices.length > 0 || facts.devices.length === 0) {
+    const isCertain = unstoppableDevices.some(({ nowayout }) => nowayout === true)
+    const sentence = isCertain
+      ? `The watchdog device on ${node} cannot be stopped once it has started (nowayout), so stopping watchdog-mux would reset the node.`
+      : `Could not determine whether the watchdog device on ${node} can be stopped, so stopping watchdog-mux might reset the node.`
+    return disarmRefusal('nowayout', sentence)
+  }
+  return undefined
+}
+
+/**
+ * Refuses the disarm while an LRM without services still holds its watchdog, because the LRM's idle timeout cannot be
+ * shortened.
+ */
+function stillHeldRefusal(cluster: string, { holding }: DisarmObservation): Hold<DisarmRefusal> {
+  const verbPhrase = holding.length === 1 ? 'holds its watchdog' : 'hold their watchdogs'
+  const sentence =
+    `HA in cluster ${cluster} no longer manages any service, but ${formatList(holding)} still ${verbPhrase}. An LRM releases its watchdog after ` +
+    `${formatDurationText(LRM_IDLE_MS)} without a service. Until then, losing quorum would reset the node. Try again before you start work.`
+  return disarmRefusal('not-released', sentence)
+}
+
+/**
+ * Explains the manual procedure for pve-ha-manager before 5.1.3. The HA manager drops services that are set to
+ * `ignored`, and an LRM without services becomes idle.
+ */
+function haTooOldRefusal(services: readonly string[]): Hold<DisarmRefusal> {
+  const commands = services.map((sid) => `ha-manager set ${sid} --state ignored`)
+  const sentence =
+    'Disarming HA through the API requires pve-ha-manager 5.1.3 (Proxmox VE 9.2) or later. Instead, run on any node: ' +
+    `${commands.join('; ')}. Each LRM releases its watchdog about 10 min later and logs "watchdog closed (disabled)". ` +
+    `To arm HA again, set ${formatList(services)} back to started.`
+  return disarmRefusal('too-old', sentence)
+}
+
+function disarmRefusal(code: DisarmRefusal, sentence: string): Hold<DisarmRefusal> {
+  return { code, sentence }
+}

@@ -1,0 +1,100 @@
+import { formatDurationText } from '../format.ts'
+import { formatOutletSubject } from '../power/arbiter.ts'
+import type { Draft } from '../state/draft.ts'
+import { isRecoveryTestCut, outletKey, type PowerOperation } from '../state/features/power.ts'
+import { getRoundState } from '../state/initial.ts'
+import { addMs, type Instant, isReached } from '../time.ts'
+import { issueCommand, updateOperation } from './command.ts'
+import { abortAndRestorePower, abortReasonIfBackOn, startTurningOn } from './turning-off.ts'
+
+/**
+ * The delays after a power cut at which the host is probed. A host that still replies is not powered by the outlet that
+ * was turned off.
+ */
+export const MAPPING_PROBE_DELAYS_MS: readonly number[] = [10_000, 20_000]
+/**
+ * A recovery test probes sooner and more often, so that if it has cut the wrong outlet, the affected host gets its
+ * power back quickly.
+ */
+const RECOVERY_TEST_PROBE_DELAYS_MS: readonly number[] = [1_000, 5_000, ...MAPPING_PROBE_DELAYS_MS]
+
+/**
+ * Handles an operation whose outlets are confirmed to be off. A power cycle waits for its off time to pass, and a
+ * power-off operation finishes.
+ */
+export function stepOffPeriod(draft: Draft, operation: PowerOperation): void {
+  if (operation.aborted !== undefined) return abortAndRestorePower(draft, operation)
+  if (operation.kind === 'off') return finishRequestedOff(draft, operation)
+  const aborted = abortReasonIfBackOn(draft, operation)
+  if (aborted !== undefined) return abortAndRestorePower(draft, { ...operation, aborted })
+  const end = offPeriodEnd(draft, operation)
+  if (isReached(end, draft.now)) return endOffPeriod(draft, operation)
+  probeForMapping(draft, operation)
+  draft.scheduleWakeAt(end)
+}
+
+function endOffPeriod(draft: Draft, operation: PowerOperation): void {
+  draft.report(
+    'outlets-turning-on',
+    `${formatOutletSubject(operation)} being turned on after ${formatDurationText(operation.holdMs)}.`,
+    {
+      host: operation.target,
+      operation: operation.id,
+    },
+  )
+  startTurningOn(draft, operation)
+}
+
+/**
+ * Returns when the off time ends. Within one boot, the time is measured on the monotonic clock. After a reboot the wall
+ * clock may be wrong, so the off time ends at most `holdMs` after this process started.
+ */
+export function offPeriodEnd(draft: Draft, operation: PowerOperation): Instant {
+  const allOffAt = operation.allOffAt ?? draft.now
+  const scheduledEnd = addMs(allOffAt, operation.holdMs)
+  if (allOffAt.bootId === draft.now.bootId) return scheduledEnd
+  const endAfterRestart = addMs(getRoundState(draft.state).startedAt, operation.holdMs)
+  const remainingWallMs = scheduledEnd.wallMs - draft.now.wallMs
+  const endByWallClock = addMs(draft.now, Math.max(0, remainingWallMs))
+  return endByWallClock.monoMs < endAfterRestart.monoMs ? endByWallClock : endAfterRestart
+}
+
+function probeForMapping(draft: Draft, operation: PowerOperation): void {
+  const delaysMs = isRecoveryTestCut(operation) ? RECOVERY_TEST_PROBE_DELAYS_MS : MAPPING_PROBE_DELAYS_MS
+  const probesSent = operation.mappingProbes ?? delaysMs.length
+  const delayMs = delaysMs[probesSent]
+  if (delayMs === undefined || operation.allOffAt === undefined) return
+  const at = addMs(operation.allOffAt, delayMs)
+  if (!isReached(at, draft.now)) return draft.scheduleWakeAt(at)
+  updateOperation(draft, operation.id, { mappingProbes: probesSent + 1 })
+  draft.addEffect({ kind: 'probe', hosts: [operation.target, ...(operation.othersAlive ?? [])] })
+  const next = delaysMs[probesSent + 1]
+  if (next !== undefined) draft.scheduleWakeAt(addMs(operation.allOffAt, next))
+}
+
+/**
+ * Finishes turning a host off for an operator. The device's auto-on timer is disarmed first, because it would turn the
+ * outlet back on.
+ */
+function finishRequestedOff(draft: Draft, operation: PowerOperation): void {
+  for (const [index, outlet] of operation.outlets.entries()) {
+    if (outlet.timerArmed !== 'yes') continue
+    if (outlet.nextAt !== undefined && !isReached(outlet.nextAt, draft.now)) draft.scheduleWakeAt(outlet.nextAt)
+    else issueCommand(draft, operation, index, 'disarm')
+  }
+  const current = draft.state.operations[operation.id] as PowerOperation
+  if (current.outlets.some(({ timerArmed, command }) => timerArmed === 'yes' || command !== undefined)) return
+  const request = draft.state.requests[operation.request.id]
+  for (const { ref } of operation.outlets) {
+    const key = outletKey(ref)
+    const by = request?.by ?? operation.reason
+    draft.put('outlets', key, {
+      key,
+      lastState: 'off',
+      offOnPurpose: { request: operation.request.id, target: operation.target, by, at: draft.now },
+    })
+  }
+  draft.put('operations', operation.id, undefined)
+  draft.addEffect({ kind: 'breadcrumb-remove', operation: operation.id })
+  draft.scheduleWakeIn(0)
+}

@@ -1,0 +1,18 @@
+import { findActiveProof } from '../queries/proofs.ts'
+import type { Draft } from '../state/draft.ts'
+import { isRecoveryTestCut, type PowerOperation } from '../state/features/power.ts'
+import type { RecoveryTestCut } from '../state/features/proofs.ts'
+
+/**
+ * Copies the progress of a power cut into the state of its recovery test, because the operation is deleted when it
+ * ends. It does nothing for operations that are not part of a test.
+ */
+export function recordRecoveryTestCut(draft: Draft, operation: PowerOperation, patch: Partial<RecoveryTestCut>): void {
+  const test = isRecoveryTestCut(operation) ? findActiveProof(draft.state) : undefined
+  if (test?.host.host !== operation.target || test.proof.cut === undefined) return
+  const { run, host, proof } = test
+  const updatedHost = { ...host, since: draft.now, proof: { ...proof, cut: { ...test.proof.cut, ...patch } } }
+  const hosts = run.hosts.map((entry) => (entry === host ? updatedHost : entry))
+  // Incrementing `turn` discards any observation that began while the power was being switched.
+  draft.put('updateRuns', run.id, { ...run, hosts, turn: run.turn + 1 })
+}

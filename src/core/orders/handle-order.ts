@@ -1,0 +1,173 @@
+import { formatDurationText, formatList } from '../format.ts'
+import { findHostPolicy } from '../power/arbiter.ts'
+import { listOutletConflicts } from '../power/outlet-conflicts.ts'
+import { createRequest, endRequest } from '../power/requests.ts'
+import type { Draft } from '../state/draft.ts'
+import { getHostRecord } from '../state/initial.ts'
+import { getPolicyIndex } from '../state/policy-index.ts'
+import type { OperatorRequest } from '../state/types.ts'
+import { addMs } from '../time.ts'
+import { handlePostponeRequest, pauseDuringOutageWarning } from './postpone-order.ts'
+import { refuseOperatorRequest, respondToOperator, unknownHostMessage } from './respond.ts'
+import { handleSwitchRequest } from './switch-order.ts'
+
+/** Carries out an operator's request or refuses it with a reason. Each request gets exactly one response. */
+export function handleOperatorRequest(draft: Draft, order: OperatorRequest): void {
+  switch (order.order) {
+    case 'switch':
+      return handleSwitchRequest(draft, order)
+    case 'pause':
+      return pauseRecovery(draft, order)
+    case 'resume':
+      return resumeRecovery(draft, order)
+    case 'postpone':
+      return handlePostponeRequest(draft, order)
+    case 'maintenance':
+      return startMaintenance(draft, order)
+    case 'maintenance-end':
+      return endMaintenance(draft, order)
+    case 'clear-lockout':
+      return clearLockout(draft, order)
+    case 'accept-device':
+      return acceptDevice(draft, order)
+  }
+}
+
+/** Refuses the request and returns false if the target is neither `*` nor a configured host. */
+function requireKnownHost(draft: Draft, order: OperatorRequest, target: string): boolean {
+  if (target === '*' || findHostPolicy(draft.state, target) !== undefined) return true
+  refuseOperatorRequest(draft, order, 'unknown-host', unknownHostMessage(draft, target))
+  return false
+}
+
+function pauseRecovery(draft: Draft, order: Extract<OperatorRequest, { order: 'pause' }>): void {
+  if (!requireKnownHost(draft, order, order.target)) return
+  createRequest(draft, {
+    target: order.target,
+    purpose: 'operator',
+    by: order.by,
+    reason: order.reason,
+    goal: 'hands-off',
+    blocks: ['recovery', 'update'],
+    until: order.forMs === undefined ? 'release' : { at: addMs(draft.now, order.forMs) },
+  })
+  const targetLabel = order.target === '*' ? 'all hosts' : order.target
+  const durationPhrase = order.forMs === undefined ? 'until resumed' : `for ${formatDurationText(order.forMs)}`
+  const sentence = `Recovery of ${targetLabel} is paused ${durationPhrase}. A power cycle already in progress will finish.`
+  draft.report('claim-made', `${order.by}: ${sentence}`, order.target === '*' ? {} : { host: order.target })
+  respondToOperator(draft, true, 'paused', [sentence, ...pauseDuringOutageWarning(draft.state)].join(' '))
+}
+
+function resumeRecovery(draft: Draft, order: Extract<OperatorRequest, { order: 'resume' }>): void {
+  if (!requireKnownHost(draft, order, order.target)) return
+  const pauses = Object.values(draft.state.requests).filter(
+    ({ purpose, goal, target }) => purpose === 'operator' && goal === 'hands-off' && target === order.target,
+  )
+  for (const { id } of pauses) endRequest(draft, id)
+  const forcedDryRun = draft.state.meta.meta?.forcedDryRun
+  if (order.target === '*' && forcedDryRun !== undefined) draft.updateMeta({ forcedDryRun: undefined })
+  const targetLabel = order.target === '*' ? 'all hosts' : order.target
+  const wasPaused = pauses.length > 0 || (order.target === '*' && forcedDryRun !== undefined)
+  const sentence = wasPaused ? `Recovery of ${targetLabel} has resumed.` : `Recovery of ${targetLabel} was not paused.`
+  if (wasPaused)
+    draft.report('claim-ended', `${order.by}: ${sentence}`, order.target === '*' ? {} : { host: order.target })
+  respondToOperator(draft, true, 'resumed', sentence)
+}
+
+function startMaintenance(draft: Draft, order: Extract<OperatorRequest, { order: 'maintenance' }>): void {
+  if (!requireKnownHost(draft, order, order.host)) return
+  endMaintenanceRequests(draft, order.host)
+  createRequest(draft, {
+    target: order.host,
+    purpose: 'maintenance',
+    by: order.by,
+    reason: order.reason,
+    goal: 'hands-off',
+    blocks: ['recovery', 'update'],
+    until: { at: addMs(draft.now, order.forMs) },
+  })
+  const sentence = `${order.host} is in maintenance for ${formatDurationText(order.forMs)}. It is still monitored, but will not be power-cycled.`
+  draft.report('claim-made', `${order.by}: ${sentence}`, { host: order.host })
+  respondToOperator(draft, true, 'maintenance', sentence)
+}
+
+function endMaintenanceRequests(draft: Draft, host: string): number {
+  const requests = Object.values(draft.state.requests).filter(
+    ({ purpose, target }) => purpose === 'maintenance' && target === host,
+  )
+  for (const { id } of requests) endRequest(draft, id)
+  return requests.length
+}
+
+function endMaintenance(draft: Draft, order: Extract<OperatorRequest, { order: 'maintenance-end' }>): void {
+  if (!requireKnownHost(draft, order, order.host)) return
+  const endedCount = endMaintenanceRequests(draft, order.host)
+  const sentence =
+    endedCount > 0 ? `${order.host} is no longer in maintenance.` : `${order.host} was not in maintenance.`
+  if (endedCount > 0) draft.report('claim-ended', `${order.by}: ${sentence}`, { host: order.host })
+  respondToOperator(draft, true, 'maintenance-ended', sentence)
+}
+
+function clearLockout(draft: Draft, order: Extract<OperatorRequest, { order: 'clear-lockout' }>): void {
+  if (!requireKnownHost(draft, order, order.host)) return
+  const record = getHostRecord(draft.state, order.host)
+  const cleared: string[] = []
+  if (record.lockout !== undefined) cleared.push('the lockout')
+  if ((record.outage?.cycles ?? 0) > 0) cleared.push('the cycle counter')
+  if (record.mappingSuspect !== undefined) cleared.push('the outlet mapping warning')
+  if (cleared.length === 0)
+    return respondToOperator(draft, true, 'nothing-to-clear', `${order.host} is not locked out.`)
+  const outage =
+    record.outage === undefined ? undefined : { ...record.outage, cycles: 0, wouldCycles: 0, wouldCycleAt: undefined }
+  draft.updateHostRecord(order.host, { lockout: undefined, mappingSuspect: undefined, cycleTimes: [], outage })
+  // Outlet conflicts are derived from what the device reports and cannot be cleared, so the response mentions them
+  // again.
+  const host = findHostPolicy(draft.state, order.host)
+  const conflictMessages =
+    host === undefined ? [] : listOutletConflicts(draft.state, host).map((conflict) => ` ${conflict.sentence}`)
+  const sentence = `Cleared ${formatList(cleared)} for ${order.host}.${conflictMessages.join('')}`
+  draft.report('lockout-cleared', `${order.by}: ${sentence}`, { host: order.host })
+  respondToOperator(draft, true, 'cleared', sentence)
+}
+
+/** Deletes the pinned identity, so that the next poll pins whichever device responds. */
+function acceptDevice(draft: Draft, order: Extract<OperatorRequest, { order: 'accept-device' }>): void {
+  const device = getPolicyIndex(draft.state.policy).device(order.device)
+  if (device === undefined) {
+    const names = draft.state.policy.devices.map(({ name }) => name)
+    return refuseOperatorRequest(
+      draft,
+      order,
+      'unknown-device',
+      `There is no power device named ${order.device}. Configured devices: ${formatList(names) || 'none'}.`,
+    )
+  }
+  const operation = Object.values(draft.state.operations).find(({ outlets }) =>
+    outlets.some(({ ref }) => ref.device === order.device),
+  )
+  if (operation !== undefined && operation.phase === 'checking') {
+    return refuseOperatorRequest(
+      draft,
+      order,
+      'cycle-in-flight',
+      `A power operation on ${operation.target} is using ${order.device} right now.`,
+    )
+  }
+  draft.put('pins', order.device, undefined)
+  const deviceState = draft.state.devicesNow[order.device]
+  if (deviceState !== undefined) draft.put('devicesNow', order.device, { ...deviceState, identityOk: undefined })
+  const sentence = `The identity of ${order.device} will be pinned the next time it responds. Verify each of its hosts: proxmox-watchdog outlets verify HOST.`
+  draft.report('identity-accepted', `${order.by}: ${sentence}`, { device: order.device })
+  for (const host of getPolicyIndex(draft.state.policy).hostsOnDevice(order.device)) {
+    const suspect = {
+      at: draft.now,
+      sentence: `${order.device} was replaced: the outlet of ${host.name} is not verified yet.`,
+    }
+    draft.updateHostRecord(host.name, {
+      mappingSuspect: suspect,
+      mappingVerifiedAt: undefined,
+      provenOutlets: undefined,
+    })
+  }
+  respondToOperator(draft, true, 'accepted', sentence)
+}

@@ -1,0 +1,85 @@
+import { isRecord } from '../json.ts'
+import { addMs, elapsedMs, type Instant } from '../time.ts'
+import type { HeadRecord } from './records.ts'
+
+// Timestamps cannot be compared across machines, because monotonic clocks are unrelated and wall clocks may differ by
+// hours. Rows in etcd therefore use "pair time", which each leader continues from its predecessor on its own monotonic
+// clock.
+
+/**
+ * Maps the clock that the instances share (pair time) to local time. The shared clock read `pairMs` at the local
+ * instant `at`.
+ */
+export type SharedClockMapping = {
+  readonly pairMs: number
+  readonly at: Instant
+  /** Whether the anchor was estimated from the wall clock, because no leader has been seen in this boot. */
+  readonly isGuess: boolean
+}
+
+const EARLIER_BOOT_ID = 'before-this-boot'
+
+export function sharedClockMsAt({ pairMs, at }: SharedClockMapping, now: Instant): number {
+  return pairMs + elapsedMs(at, now)
+}
+
+/**
+ * Returns the mapping from shared to local time after reading `head`, the leader's latest write. Returns `known` if
+ * that mapping is still accurate. `maxAgeMs` is an upper bound on the age of the write. The result underestimates
+ * elapsed time, so that no off time or grace period is cut short.
+ */
+export function updateClockMapping(
+  current: SharedClockMapping | undefined,
+  head: HeadRecord,
+  now: Instant,
+  maxAgeMs: number | undefined,
+): SharedClockMapping {
+  const measured = { pairMs: head.pairMs, at: now, isGuess: false }
+  if (current === undefined || current.at.bootId !== now.bootId) {
+    if (maxAgeMs !== undefined) return measured
+    const estimateMs = current === undefined ? head.pairMs + now.wallMs - head.wallMs : sharedClockMsAt(current, now)
+    return { pairMs: Math.max(head.pairMs, estimateMs), at: now, isGuess: true }
+  }
+  const ageMs = sharedClockMsAt(current, now) - head.pairMs
+  if (maxAgeMs !== undefined && (current.isGuess || ageMs > maxAgeMs)) return measured
+  // A negative age means that the local clock is slow or was stopped.
+  return ageMs < -CLOCK_TOLERANCE_MS ? { ...measured, isGuess: current.isGuess } : current
+}
+
+/** Smaller clock errors are ignored, because correcting one rewrites the timestamps in every local row. */
+const CLOCK_TOLERANCE_MS = 1_000
+
+/** Serializes a row for etcd, converting its timestamps to the clock that the instances share. */
+export function encodeRow(row: unknown, mapping: SharedClockMapping, now: Instant): string {
+  const nowMs = sharedClockMsAt(mapping, now)
+  return JSON.stringify(row, (_field, value: unknown) => {
+    if (!isInstant(value)) return value
+    const offsetMs = value.bootId === now.bootId ? value.monoMs - now.monoMs : value.wallMs - now.wallMs
+    return { $pairMs: nowMs + offsetMs }
+  })
+}
+
+/** Parses a row from etcd, converting its timestamps to local time. Returns undefined if it is not JSON. */
+export function decodeRow(text: string, mapping: SharedClockMapping, now: Instant): unknown {
+  try {
+    return JSON.parse(text, (_field, value: unknown) =>
+      isRecord(value) && typeof value.$pairMs === 'number' ? toLocalInstant(value.$pairMs, mapping, now) : value,
+    )
+  } catch {
+    return undefined
+  }
+}
+
+/**
+ * Converts a time on the shared clock to local time. An instant that was not measured in this boot is assigned to an
+ * earlier boot, so that the rules for reboots apply.
+ */
+export function toLocalInstant(pairMs: number, mapping: SharedClockMapping, now: Instant): Instant {
+  const at = addMs(now, pairMs - sharedClockMsAt(mapping, now))
+  return mapping.isGuess || at.monoMs < 0 ? { ...at, bootId: EARLIER_BOOT_ID, monoMs: pairMs } : at
+}
+
+export function isInstant(value: unknown): value is Instant {
+  if (!isRecord(value)) return false
+  return typeof value.wallMs === 'number' && typeof value.bootId === 'string' && typeof value.monoMs === 'number'
+}

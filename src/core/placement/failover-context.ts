@@ -1,0 +1,122 @@
+import { toHaServiceId } from '../cluster/guest-models.ts'
+import { isManagedByHa } from '../cluster/guest-state.ts'
+import type { ClusterModel, GuestModel, NodeModel, ReplicationModel, StorageModel } from '../cluster/model-types.ts'
+import { type PlacementNode, toPlacementNodes } from './fit.ts'
+import type { HaConstraints } from './ha-rules.ts'
+
+export type ClusterSettings = {
+  readonly constraints: ReadonlyMap<string, HaConstraints>
+  /** HA's scheduler: `basic`, `static` or `dynamic`. */
+  readonly scheduler: string
+  /** The smallest number of corosync links on any node, or undefined if it is unknown. */
+  readonly corosyncLinks?: number
+  /** The backend of each storage: either a server, or a pool in the cluster's own Ceph. */
+  readonly storages: ReadonlyMap<string, { readonly server?: string; readonly cephPool?: string }>
+}
+
+/** Where the daemons of the cluster's own Ceph run, and how many copies its pools need. */
+export type CephLayout = {
+  readonly monitors: readonly { readonly host: string; readonly inQuorum: boolean }[]
+  /** The OSDs that hold data, which Ceph calls `in`. */
+  readonly osds: readonly { readonly host: string; readonly up: boolean }[]
+  readonly pools: readonly {
+    readonly name: string
+    readonly size: number
+    readonly minSize: number
+    readonly hasCustomRule: boolean
+  }[]
+}
+
+/** The inputs of a failover prediction. Data that could not be read is omitted. */
+export type FailoverFacts = {
+  readonly model: ClusterModel
+  readonly settings?: ClusterSettings
+  /** The bridges and virtual networks of each node. Proxmox omits those that the token may not see. */
+  readonly bridges: ReadonlyMap<string, readonly string[]>
+  /** The nodes that have each resource mapping, by `KIND/ID`. Proxmox omits mappings that the token may not see. */
+  readonly mappings?: ReadonlyMap<string, readonly string[]>
+  readonly ceph?: CephLayout
+}
+
+/**
+ * `FailoverFacts` with lookup indexes, so that predicting the failure of every node takes time linear in the number of
+ * guests.
+ */
+export type FailoverContext = FailoverFacts & {
+  readonly nodes: ReadonlyMap<string, PlacementNode>
+  readonly guestsByNode: ReadonlyMap<string, readonly GuestModel[]>
+  readonly guestsBySid: ReadonlyMap<string, GuestModel>
+  readonly jobsByGuest: ReadonlyMap<number, readonly ReplicationModel[]>
+  /** The enabled storages, by `NODE/STORAGE`. */
+  readonly storages: ReadonlyMap<string, StorageModel>
+  /** The bridges that running guests use, as `NODE/BRIDGE`. These must exist, even if the token cannot list them. */
+  readonly bridgesInUse: ReadonlySet<string>
+  /** The number of guests that HA's basic scheduler counts on each node. */
+  readonly loads: ReadonlyMap<string, number>
+  /** The configured memory of the running guests of each node. */
+  readonly guestMemoryByNode: ReadonlyMap<string, number>
+}
+
+export function buildFailoverContext(facts: FailoverFacts): FailoverContext {
+  const { model } = facts
+  const guestsByNode = Map.groupBy(model.guests, ({ node }) => node)
+  const sumByNode = (getAmount: (guest: GuestModel) => number) =>
+    new Map([...guestsByNode].map(([node, guests]) => [node, guests.reduce((sum, guest) => sum + getAmount(guest), 0)]))
+  const bridgesInUse = new Set<string>()
+  for (const { node, running, startNeeds } of model.guests) {
+    if (running === true) for (const bridge of startNeeds?.bridges ?? []) bridgesInUse.add(`${node}/${bridge}`)
+  }
+  return {
+    ...facts,
+    guestsByNode,
+    bridgesInUse,
+    nodes: new Map(toPlacementNodes(model).map((node) => [node.node, node])),
+    guestsBySid: new Map(model.guests.map((guest) => [toHaServiceId(guest), guest])),
+    jobsByGuest: Map.groupBy(model.replication, ({ guest }) => guest),
+    storages: new Map(model.storages.map((storage) => [`${storage.node}/${storage.storage}`, storage])),
+    loads: sumByNode((guest) => Number(countsAsLoad(guest, model))),
+    guestMemoryByNode: sumByNode(({ running, row }) => (running === false ? 0 : row.memoryMaxBytes)),
+  }
+}
+
+/** Reports whether HA regards a resource as using its node (`get_used_service_nodes` in PVE/HA/Usage.pm). */
+export function occupiesNode(guest: GuestModel): boolean {
+  return isManagedByHa(guest) && !['stopped', 'request_start', 'disabled'].includes(guest.ha?.state ?? '')
+}
+
+/**
+ * Reports whether HA's basic scheduler counts a guest towards the load of its node. Since pve-ha-manager 5.1.2, running
+ * guests count even if HA does not manage them. The API does not expose that version, so it is inferred from whether HA
+ * reports its armed state, which was added a few days later in 5.1.3.
+ */
+function countsAsLoad(guest: GuestModel, { ha }: ClusterModel): boolean {
+  if (isManagedByHa(guest)) return occupiesNode(guest)
+  return ha?.value.armed !== 'unknown' && guest.row.status === 'running'
+}
+
+/** A machine or a guest, with the name and addresses by which a storage configuration could refer to it. */
+export type Server = { readonly name: string; readonly addresses: readonly string[] }
+
+export function toServer({ name, ip }: Pick<NodeModel, 'name' | 'ip'>): Server {
+  return { name, addresses: ip === undefined ? [] : [ip] }
+}
+
+/**
+ * Reports whether `address` is one of the server's addresses, or a host name whose first label is the server's name.
+ */
+function matchesServer(address: string | undefined, { name, addresses }: Server): boolean {
+  return address !== undefined && (addresses.includes(address) || `${address}.`.startsWith(`${name.toLowerCase()}.`))
+}
+
+export function listServedStorages({ settings }: FailoverFacts, machine: Server): readonly string[] {
+  const served: string[] = []
+  for (const [storage, { server }] of settings?.storages ?? []) if (matchesServer(server, machine)) served.push(storage)
+  return served
+}
+
+/**
+ * Reports whether a machine or a guest runs the cluster's QDevice server. Proxmox reports its address as `HOST:PORT`.
+ */
+export function runsQdevice({ qdevice }: ClusterModel, machine: Server): boolean {
+  return matchesServer(qdevice?.value.host?.replace(/:\d+$/, '').toLowerCase(), machine)
+}

@@ -1,0 +1,26 @@
+import { toStoredState } from '../state/stored-names.ts'
+import type { State } from '../state/types.ts'
+import type { Instant } from '../time.ts'
+
+export const SNAPSHOT_FORMAT_NAME = 'proxmox-watchdog-situation'
+export const SNAPSHOT_FORMAT_VERSION = 1
+
+/**
+ * A snapshot of all inputs of a decision. `state export` writes it and `plan FILE` reads it, so that an incident can
+ * become a test case. It contains no secrets, because the state has none.
+ */
+export type StateSnapshot = {
+  readonly format: typeof SNAPSHOT_FORMAT_NAME
+  readonly version: typeof SNAPSHOT_FORMAT_VERSION
+  readonly at: Instant
+  readonly state: State
+}
+
+export function createStateSnapshot(state: State, at: Instant): StateSnapshot {
+  return { format: SNAPSHOT_FORMAT_NAME, version: SNAPSHOT_FORMAT_VERSION, at, state }
+}
+
+/** Returns a snapshot as `state export` writes it, with the stored names that every version can read. */
+export function toExportedSituation(state: State, at: Instant): object {
+  return { ...createStateSnapshot(state, at), state: toStoredState(state) }
+}

@@ -1,0 +1,170 @@
+import type { Labels } from '../alert-catalog/types.ts'
+import type { AlertRole, ProblemKind } from './types.ts'
+
+/**
+ * Selects the causes that can explain an alert.
+ * - `host`: a cause that affects the alert's host, its node, or the node of its guest or replication job.
+ * - `cluster`: a cause that has taken a node out of the alert's cluster.
+ * - `storage`: the failure of the alert's storage, or of a storage that the alert's guest depends on.
+ * - `power` and `update`: the power failure or the rolling update.
+ * - `{ alert, same }`: another alert about the same subject. `where` lists labels that the other alert must have.
+ */
+export type CauseSelector =
+  | 'host'
+  | 'cluster'
+  | 'storage'
+  | 'power'
+  | 'update'
+  | { readonly alert: string; readonly same: 'cluster' | 'node' | 'guest' | 'storage'; readonly where?: Labels }
+
+export type CorrelationRule = {
+  readonly role: Exclude<AlertRole, 'cause'>
+  /** The causes that explain the alert, in order of preference. */
+  readonly by: readonly CauseSelector[]
+  /** The kind of problem that the alert starts if no existing cause explains the alert. */
+  readonly opens?: Extract<ProblemKind, 'host' | 'storm' | 'storage' | 'power' | 'unknown'>
+  /**
+   * Set for a critical consequence that is normal during planned work. Any other critical consequence means that the
+   * work has failed.
+   */
+  readonly expected?: true
+  /** Set if the host itself reports the alert, which shows that it was still running when the alert began. */
+  readonly showsHostAlive?: true
+  /**
+   * Alerts and causes with the same milestone report the same development, so only the first triggers a notification.
+   */
+  readonly milestone?: string
+  /** The name of an equivalent alert. While that alert fires for the same host, this one triggers no notification. */
+  readonly repeats?: string
+  /**
+   * If set, all alerts with this name in a cluster that have no known cause are combined into one problem. `title` is
+   * used while the problem lasts, and `over` after it has ended.
+   */
+  readonly together?: { readonly title: (amount: number) => string; readonly over: string }
+}
+
+const FAILING_DISK: CauseSelector = { alert: 'PveDiskFailing', same: 'node' }
+const SCHEDULER_DOWN: CauseSelector = { alert: 'PveServiceDown', same: 'node', where: { service: 'pvescheduler' } }
+const BAD_SECTORS: CauseSelector = { alert: 'PveDiskBadSectors', same: 'node' }
+
+/** The possible causes of each built-in alert. An alert that is not listed here becomes a standalone problem. */
+const CORRELATION_RULES: Readonly<Record<string, CorrelationRule>> = {
+  ProxmoxHostDown: { role: 'worse', by: ['host'], opens: 'host' },
+  ProxmoxHostWedged: { role: 'worse', by: ['host'], opens: 'host' },
+  ProxmoxHostUnknown: { role: 'worse', by: ['host'], opens: 'unknown' },
+  ProxmoxStorm: { role: 'worse', by: ['cluster'], opens: 'storm' },
+  ProxmoxPowerCycle: { role: 'step', by: ['host'] },
+  ProxmoxSwitchedOff: { role: 'step', by: ['host'] },
+  ProxmoxSwitchedOn: { role: 'step', by: ['host'] },
+  ProxmoxWouldPowerCycle: { role: 'step', by: ['host'] },
+  ProxmoxPowerCycleFallback: { role: 'effect', by: ['host'] },
+  ProxmoxPowerCycleCutShort: { role: 'effect', by: ['host'] },
+  ProxmoxPowerCycleFailed: { role: 'worse', by: ['host'] },
+  ProxmoxOutletNotOn: { role: 'person', by: ['host'] },
+  ProxmoxMaxPowerCycles: { role: 'person', by: ['host'] },
+  ProxmoxRecoveryHeld: { role: 'person', by: ['host'], repeats: 'ProxmoxMaxPowerCycles' },
+
+  PveNodeOffline: { role: 'effect', by: ['host'], opens: 'host' },
+  PveNodeRebooted: { role: 'why', by: ['host'] },
+  PveHaFence: { role: 'effect', by: ['host'], expected: true },
+  PveFenceCountdown: { role: 'worse', by: ['host'] },
+  PveQuorumLost: { role: 'worse', by: ['host', 'cluster'] },
+  PveMarginZero: { role: 'effect', by: ['cluster'] },
+  PveVotesMissing: { role: 'effect', by: ['cluster'] },
+  PveViewStale: { role: 'effect', by: ['host'] },
+
+  PveGuestDown: { role: 'effect', by: ['host', 'storage', { alert: 'PveGuestOomKilled', same: 'guest' }] },
+  PveGuestFrozen: {
+    role: 'effect',
+    by: [
+      'storage',
+      { alert: 'PveStorageFull', same: 'storage' },
+      { alert: 'PvePoolStopped', same: 'node' },
+      { alert: 'PveCephError', same: 'cluster' },
+    ],
+  },
+  PveGuestNotStarted: { role: 'effect', by: ['host'] },
+  PveHaError: { role: 'person', by: ['host', 'storage'] },
+  ProxmoxGuestHung: { role: 'effect', by: ['storage'] },
+
+  PveStorageInactive: { role: 'effect', by: ['host', 'storage'], opens: 'storage' },
+  PveNodeRootDiskFull: { role: 'effect', by: [{ alert: 'PveStorageFull', same: 'node', where: { storage: 'local' } }] },
+  PveBackupJobOverdue: { role: 'effect', by: [SCHEDULER_DOWN] },
+  PveCorosyncLinkDown: { role: 'worse', by: [{ alert: 'PveCorosyncLinkFlapping', same: 'cluster' }] },
+  PveZfsPoolDegraded: { role: 'worse', by: [FAILING_DISK, { alert: 'PvePoolStopped', same: 'node' }] },
+  PveZfsErrors: { role: 'effect', by: [FAILING_DISK, { alert: 'PveZfsPoolDegraded', same: 'node' }, BAD_SECTORS] },
+  PveDiskIoErrors: { role: 'effect', by: [FAILING_DISK, { alert: 'PveZfsPoolDegraded', same: 'node' }, BAD_SECTORS] },
+  PveCephWarning: { role: 'effect', by: ['cluster', { alert: 'PveCephError', same: 'cluster' }] },
+  PveCephError: { role: 'worse', by: ['cluster'] },
+  PveReplicationFailed: { role: 'effect', by: ['host'] },
+  PveReplicationStale: { role: 'effect', by: ['host', SCHEDULER_DOWN] },
+  PveBackupFailed: {
+    role: 'effect',
+    by: ['host', 'storage'],
+    showsHostAlive: true,
+    together: { title: (amount) => `${amount} backups have failed`, over: 'Backups are no longer failing' },
+  },
+  PveBackupOverdue: {
+    role: 'effect',
+    by: ['host', 'storage', SCHEDULER_DOWN],
+    together: { title: (amount) => `${amount} backups are overdue`, over: 'Backups are no longer overdue' },
+  },
+  PbsSnapshotOverdue: {
+    role: 'effect',
+    by: ['storage'],
+    together: {
+      title: (amount) => `${amount} guests have no recent snapshot`,
+      over: 'Snapshots are no longer overdue',
+    },
+  },
+  PbsVerificationFailed: {
+    role: 'effect',
+    by: [],
+    together: {
+      title: (amount) => `The backups of ${amount} guests are damaged`,
+      over: 'Backups are no longer reported as damaged',
+    },
+  },
+  PveGuestNotBackedUp: {
+    role: 'effect',
+    by: [],
+    together: {
+      title: (amount) => `${amount} guests are not backed up`,
+      over: 'All guests now have a backup job',
+    },
+  },
+
+  UpsOnBattery: { role: 'step', by: ['power'], opens: 'power' },
+  PowerFailure: { role: 'step', by: ['power'], opens: 'power' },
+  PowerFailureStage: { role: 'step', by: ['power'], opens: 'power' },
+  PowerFailureHost: { role: 'step', by: ['power'], opens: 'power' },
+  PowerFailureOver: { role: 'step', by: ['power'], opens: 'power' },
+  UpsLowBattery: { role: 'worse', by: ['power'], milestone: 'urgent' },
+  UpsForcedShutdown: { role: 'worse', by: ['power'], milestone: 'urgent' },
+  PowerFailureTrouble: { role: 'worse', by: ['power'] },
+  PowerNodeNotOff: { role: 'worse', by: ['power'] },
+  PowerHostNotBack: { role: 'person', by: ['power'] },
+  PowerReturnStuck: { role: 'person', by: ['power'] },
+
+  UpdateStopped: { role: 'person', by: ['update'] },
+  UpdateLeftPaused: { role: 'person', by: ['update'] },
+  UpdateEnded: { role: 'step', by: ['update'] },
+  ProxmoxRecoveryTestEnded: { role: 'step', by: ['update'] },
+}
+
+export function findCorrelationRule(name: string | undefined): CorrelationRule | undefined {
+  return name !== undefined && Object.hasOwn(CORRELATION_RULES, name) ? CORRELATION_RULES[name] : undefined
+}
+
+const ALERT_CAUSE_SELECTORS = Object.values(CORRELATION_RULES).flatMap(({ by }) =>
+  by.filter((selector) => typeof selector !== 'string'),
+)
+
+/** Reports whether an alert with these labels is named in the table as the cause of another. */
+export function canCauseOtherAlerts(labels: Labels): boolean {
+  return ALERT_CAUSE_SELECTORS.some((selector) => matchesAlertSelector(selector, labels))
+}
+
+export function matchesAlertSelector({ alert, where = {} }: Exclude<CauseSelector, string>, labels: Labels): boolean {
+  return labels.alertname === alert && Object.entries(where).every(([label, value]) => labels[label] === value)
+}

@@ -1,0 +1,79 @@
+import type { HostUpdate, UpdateRun } from '../state/features/updates.ts'
+import { memoizeByCollection } from '../state/memoize.ts'
+import type { State } from '../state/types.ts'
+import { elapsedMs, type Instant, isReached } from '../time.ts'
+
+// Returns the update that is in progress. These queries are separate because the update code is loaded only if updates
+// are configured.
+
+export function activeUpdateRun(state: State): UpdateRun | undefined {
+  return findActiveRun(state.updateRuns)
+}
+
+const findActiveRun = memoizeByCollection((runs: State['updateRuns']) =>
+  Object.values(runs).find(({ ended }) => ended === undefined),
+)
+
+/** Returns the first host that has not finished updating, which is the only one that the update may change. */
+export function currentHost(run: UpdateRun): HostUpdate | undefined {
+  return run.hosts.find(({ step }) => step !== 'finished')
+}
+
+/** Returns the active update if dpkg may be running on this host. */
+export function findInstallingUpdate(state: State, host: string): UpdateRun | undefined {
+  const run = activeUpdateRun(state)
+  return run?.hosts.some((hostUpdate) => hostUpdate.host === host && hostUpdate.upgrade?.state === 'running')
+    ? run
+    : undefined
+}
+
+/** Reports whether the update has stopped because of a problem and needs an operator. */
+export function hasUpdateStopped({ paused }: UpdateRun): boolean {
+  return paused !== undefined && paused.by === undefined
+}
+
+/** Describes the changes that the run has made for its current host and not yet undone. */
+export function changesToUndo(run: UpdateRun): readonly string[] {
+  const current = currentHost(run)
+  if (current === undefined) return []
+  const { host, maintenance, haRelease, noout, trial, guests } = current
+  const evacuatedGuests = guests.filter(({ step }) => step === 'leaving' || step === 'away').map(({ name }) => name)
+  return [
+    ...(maintenance ? [`${host} is in HA maintenance`] : []),
+    ...(haRelease?.method === 'disarm' ? ['HA is disarmed'] : []),
+    ...(haRelease?.method === 'ignore'
+      ? haRelease.services.map(({ sid, request }) => `the HA resource ${sid} is set to ignored instead of ${request}`)
+      : []),
+    ...(noout ? ['Ceph’s noout flag is set'] : []),
+    ...(trial ? [`the previous kernel is the default on ${host}`] : []),
+    ...(evacuatedGuests.length > 0
+      ? [`guests from ${host} have been migrated or shut down (${evacuatedGuests.join(', ')})`]
+      : []),
+  ]
+}
+
+/**
+ * Estimates the remaining time of a rolling update from the hosts that have finished. The canary host is excluded,
+ * because its duration includes the observation period after its update.
+ */
+export function estimateRemainingMs(
+  { hosts, isProof }: UpdateRun,
+  canary: string | undefined,
+  now: Instant,
+): number | undefined {
+  const end = isProof && hosts[0]?.proof?.expectedEndAt
+  if (end !== undefined) return isReached(end, now) ? undefined : Math.round(elapsedMs(now, end))
+  const durationsMs = hosts.flatMap((host) =>
+    host.result === 'updated' && host.host !== canary ? (hostUpdateDurationMs(host) ?? []) : [],
+  )
+  if (durationsMs.length === 0) return undefined
+  const meanMs = durationsMs.reduce((sum, ms) => sum + ms) / durationsMs.length
+  const remainingMs = hosts
+    .filter(({ step, work }) => step !== 'finished' && (work?.packages !== 0 || work.rebootReasons.length > 0))
+    .reduce((sum, { startedAt = now }) => sum + Math.max(0, meanMs - elapsedMs(startedAt, now)), 0)
+  return remainingMs > 0 ? Math.round(remainingMs) : undefined
+}
+
+export function hostUpdateDurationMs({ startedAt, finishedAt }: HostUpdate): number | undefined {
+  return startedAt && finishedAt && elapsedMs(startedAt, finishedAt)
+}

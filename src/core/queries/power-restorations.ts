@@ -1,0 +1,36 @@
+import { getClusterFeeds, getMeta } from '../state/initial.ts'
+import type { HostPolicy } from '../state/policy.ts'
+import { listHostOutlets } from '../state/policy-index.ts'
+import type { State } from '../state/types.ts'
+import { elapsedMs, type Instant } from '../time.ts'
+import { findUpsHostPolicy } from './supply.ts'
+
+/** A possible return of power. `what` describes it for a message, such as `UPS rack came back`. */
+export type PowerRestoration = { readonly at: Instant; readonly what: string }
+
+/** Returns the times at which a host may have regained power after a blackout that the watchdog did not observe. */
+export function listPossiblePowerRestorations(state: State, host: HostPolicy): readonly PowerRestoration[] {
+  const { rebootedAt } = getMeta(state)
+  const restorations = rebootedAt === undefined ? [] : [{ at: rebootedAt, what: 'the watchdog’s machine booted' }]
+  for (const unit of findUpsHostPolicy(state.policy.ups, host.name)?.units ?? []) {
+    const restoredAt = state.upsUnits[unit]?.restoredAt
+    if (restoredAt !== undefined) restorations.push({ at: restoredAt, what: `UPS ${unit} came back` })
+    // upsd may start long after mains power returns. Until then, the only sign that power is back is that other nodes
+    // and power devices respond again.
+    const silentSince = state.upsNow[unit]?.silentSince
+    if (silentSince === undefined) continue
+    restorations.push(...listNeighbourRestorations(state, host).filter(({ at }) => elapsedMs(silentSince, at) > 0))
+  }
+  return restorations
+}
+
+function listNeighbourRestorations(state: State, host: HostPolicy): readonly PowerRestoration[] {
+  const boots = Object.entries(getClusterFeeds(state).peers[host.cluster]?.boots ?? {})
+  const devices = listHostOutlets(host).flatMap(({ device }) => state.devicesNow[device] ?? [])
+  return [
+    ...boots.filter(([name]) => name !== host.name).map(([name, { at }]) => ({ at, what: `${name} booted` })),
+    ...devices
+      .filter(({ reachable }) => reachable === true)
+      .map(({ device, since }) => ({ at: since, what: `${device} came back` })),
+  ]
+}

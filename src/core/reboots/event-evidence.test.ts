@@ -1,0 +1,56 @@
+import { describe, expect, it } from 'vitest'
+import type { Event } from '../state/types.ts'
+import { extractEventEvidence } from './event-evidence.ts'
+import { getRebootSeverity, isExpectedReboot } from './severity.ts'
+import { REBOOT_CAUSES, type RebootCause } from './types.ts'
+
+const MINUTE = 60_000
+const DIED = 1_000 * MINUTE
+const window = { fromMs: DIED, untilMs: DIED + 10 * MINUTE }
+const event = (code: Event['code'], afterMs: number, about: Partial<Event> = {}): Event => ({
+  code,
+  severity: 'info',
+  at: { wallMs: DIED + afterMs, bootId: 'boot', monoMs: 0 },
+  sentence: `${code} of ${about.host}`,
+  ...about,
+})
+
+describe('evidence from the event history', () => {
+  it('a power cycle by the watchdog counts only for the same host and time window', () => {
+    const cycle = event('cycle-begun', 4 * MINUTE, { host: 'pve1', operation: 'plan-7' })
+    expect(extractEventEvidence('pve1', window, [cycle])).toEqual({
+      ownCycle: { operation: 'plan-7', reason: 'cycle-begun of pve1' },
+    })
+    expect(extractEventEvidence('pve2', window, [cycle])).toEqual({})
+    expect(extractEventEvidence('pve1', window, [event('cycle-begun', -10 * MINUTE, { host: 'pve1' })])).toEqual({})
+    expect(extractEventEvidence('pve1', window, [event('cycle-begun', 20 * MINUTE, { host: 'pve1' })])).toEqual({})
+    expect(extractEventEvidence('pve1', window, [event('cycle-would-begin', MINUTE, { host: 'pve1' })])).toEqual({})
+  })
+
+  it('a manually switched outlet is found in the event history', () => {
+    const off = event('person-switched-off', -MINUTE, { host: 'pve1', outlet: 'strip/1' })
+    expect(extractEventEvidence('pve1', window, [off])).toEqual({ outletOff: 'person-switched-off of pve1' })
+  })
+
+  it('hosts that went down in the same half minute are found in the event history', () => {
+    const down = (host: string, afterMs: number) => event('host-down', afterMs, { host })
+    const events = [
+      down('pve2', MINUTE),
+      down('pve1', MINUTE + 20_000),
+      down('nas', MINUTE + 50_000),
+      down('x', 5 * MINUTE),
+    ]
+    expect(extractEventEvidence('pve1', window, events)).toEqual({ diedTogether: ['pve2', 'nas'] })
+    expect(extractEventEvidence('pve1', window, events.slice(0, 1))).toEqual({})
+  })
+})
+
+describe('the severity of a reboot', () => {
+  it('the severity of a reboot depends on its cause', () => {
+    const causes = Object.keys(REBOOT_CAUSES) as RebootCause[]
+    const of = (severity: string) => causes.filter((cause) => getRebootSeverity({ cause }) === severity)
+    expect(of('info')).toEqual(['own-cycle', 'clean-reboot', 'clean-shutdown', 'update'])
+    expect(of('warning')).toEqual(['power-loss', 'hard-reset', 'cannot-tell'])
+    expect(causes.filter((cause) => isExpectedReboot({ cause }))).toEqual(of('info'))
+  })
+})

@@ -1,0 +1,55 @@
+import type { EventCode } from '../codes.ts'
+import type { Event } from '../state/types.ts'
+import type { ExternalEvidence } from './types.ts'
+
+/** The period in which the reboot happened, on the watchdog's clock. */
+export type RebootWindow = {
+  /** The time of the node's last reply, or of the last line in its journal. */
+  readonly fromMs: number
+  /** The start of the current boot. */
+  readonly untilMs: number
+}
+
+/** The journal may have been synced up to half a minute before a power cut, and clocks differ slightly. */
+const MARGIN_BEFORE_REBOOT_MS = 90_000
+const MARGIN_AFTER_REBOOT_MS = 60_000
+/** Hosts that fail together are detected within one or two probe rounds of each other. */
+const SIMULTANEOUS_FAILURE_MS = 30_000
+
+const WATCHDOG_OFF_EVENTS: readonly EventCode[] = ['cycle-begun', 'outlets-off']
+const MANUAL_OFF_EVENTS: readonly EventCode[] = ['switched-off', 'person-switched-off']
+
+/** Returns the time range of the event history that is relevant to a reboot. */
+export function getRebootHistoryWindow({ fromMs, untilMs }: RebootWindow): RebootWindow {
+  return { fromMs: fromMs - MARGIN_BEFORE_REBOOT_MS, untilMs: untilMs + MARGIN_AFTER_REBOOT_MS }
+}
+
+/** Extracts evidence about a reboot from the watchdog's own events. `events` should cover `getRebootHistoryWindow`. */
+export function extractEventEvidence(
+  host: string,
+  window: RebootWindow,
+  events: readonly Event[],
+): Pick<ExternalEvidence, 'ownCycle' | 'outletOff' | 'diedTogether'> {
+  const { fromMs, untilMs } = getRebootHistoryWindow(window)
+  const nearbyEvents = events.filter(({ at }) => at.wallMs >= fromMs && at.wallMs <= untilMs)
+  const cycleEvent = nearbyEvents.findLast((event) => event.host === host && WATCHDOG_OFF_EVENTS.includes(event.code))
+  const manualOffEvent = nearbyEvents.findLast((event) => event.host === host && MANUAL_OFF_EVENTS.includes(event.code))
+  const otherDownHosts = findHostsDownTogether(host, nearbyEvents)
+  return {
+    ...(cycleEvent === undefined
+      ? {}
+      : { ownCycle: { operation: cycleEvent.operation ?? cycleEvent.code, reason: cycleEvent.sentence } }),
+    outletOff: manualOffEvent?.sentence,
+    ...(otherDownHosts.length === 0 ? {} : { diedTogether: otherDownHosts }),
+  }
+}
+
+function findHostsDownTogether(host: string, events: readonly Event[]): readonly string[] {
+  const downEvents = events.filter(({ code }) => code === 'host-down')
+  const hostDownEvent = downEvents.findLast((event) => event.host === host)
+  if (hostDownEvent === undefined) return []
+  const concurrentEvents = downEvents.filter(
+    (event) => event.host !== host && Math.abs(event.at.wallMs - hostDownEvent.at.wallMs) <= SIMULTANEOUS_FAILURE_MS,
+  )
+  return [...new Set(concurrentEvents.flatMap((event) => (event.host === undefined ? [] : [event.host])))]
+}

@@ -1,0 +1,95 @@
+import { firstJournalLine, msBetweenLines } from './journal-line.ts'
+import { findLastMatch, findLogMatches, findNetconsoleMatches, type LogMatch } from './log-matches.ts'
+import type { LogMatchKind } from './patterns.ts'
+import type { Confidence, EvidenceLine, RebootCause, RebootDiagnosis, RebootEvidence } from './types.ts'
+
+const NETCONSOLE_CAUSES: readonly (readonly [LogMatchKind, RebootCause, Confidence])[] = [
+  ['panic', 'panic', 'certain'],
+  ['sysrq-reset', 'hard-reset', 'certain'],
+  ['softdog-fired', 'watchdog-reset', 'certain'],
+  // A clean reboot is only probable here, because `reboot -f` logs the same message without stopping any services
+  // first.
+  ['kernel-restarts', 'clean-reboot', 'probable'],
+  ['kernel-powers-off', 'clean-shutdown', 'probable'],
+  ['stall', 'host-stall', 'probable'],
+  ['device-not-stopped', 'watchdog-reset', 'probable'],
+]
+
+/**
+ * Finds the cause in netconsole, which sends the kernel's last messages by UDP even if they never reach the journal.
+ */
+export function diagnoseFromNetconsole({ also }: RebootEvidence): RebootDiagnosis | undefined {
+  const matches = findNetconsoleMatches(also.netconsole ?? [])
+  for (const [kind, cause, confidence] of NETCONSOLE_CAUSES) {
+    const found = matches.findLast((match) => match.kind === kind)
+    if (found !== undefined) return { cause, confidence, lines: [{ source: 'netconsole', text: found.text }] }
+  }
+  return undefined
+}
+
+/** Infers the cause of a reboot from the records of outlets, UPSes, management controllers and other hosts. */
+export function diagnoseFromExternalEvidence({ also, previous, copy }: RebootEvidence): RebootDiagnosis | undefined {
+  if (previous === undefined && copy === undefined && also.netconsole === undefined) return undefined
+  const buildDiagnosis = (cause: RebootCause, confidence: Confidence, text: string): RebootDiagnosis => {
+    return { cause, confidence, lines: [{ source: 'watchdog', text }] }
+  }
+  if (also.outletOff !== undefined) return buildDiagnosis('power-loss', 'certain', also.outletOff)
+  if (also.upsLost !== undefined) return buildDiagnosis('power-loss', 'certain', also.upsLost)
+  if (also.controller !== undefined) return buildDiagnosis('hard-reset', 'certain', also.controller)
+  const otherDownHosts = also.diedTogether ?? []
+  if (otherDownHosts.length === 0) return undefined
+  return buildDiagnosis(
+    'power-loss',
+    'probable',
+    `These hosts went down within the same 30 s: ${otherDownHosts.join(', ')}.`,
+  )
+}
+
+/**
+ * Only lines from this early in a boot count as evidence about the previous boot. Later ones refer to the current boot
+ * or to a mounted snapshot.
+ */
+const EARLY_BOOT_WINDOW_MS = 120_000
+
+export function findEarlyBootMatches({ current }: RebootEvidence): readonly LogMatch[] {
+  const lines = current?.lines ?? []
+  const firstLine = firstJournalLine(lines)
+  if (firstLine === undefined) return []
+  return findLogMatches(lines).filter(({ line }) => {
+    const ms = line.uptimeS === undefined ? msBetweenLines(firstLine, line) : line.uptimeS * 1000
+    return ms <= EARLY_BOOT_WINDOW_MS
+  })
+}
+
+/** Finds the cause in the kernel's last messages, which the node package reads from pstore at the next boot. */
+export function diagnoseFromPstore(evidence: RebootEvidence): RebootDiagnosis | undefined {
+  const match = findLastMatch(findEarlyBootMatches(evidence), 'pstore-panic', 'pstore-softdog')
+  if (match === undefined) return undefined
+  const cause = match.kind === 'pstore-panic' ? 'panic' : 'watchdog-reset'
+  return { cause, confidence: 'certain', lines: [{ source: 'current', text: match.line.text }] }
+}
+
+/** Detects hardware errors, which survive a reset in the processor (machine checks) and in the firmware (BERT). */
+export function detectHardwareError(evidence: RebootEvidence): RebootDiagnosis | undefined {
+  const matches = findEarlyBootMatches(evidence)
+  const fatalError = findLastMatch(matches, 'hardware-failed')
+  const loggedError = findLastMatch(matches, 'hardware-logged')
+  const evidenceLines = [loggedError, fatalError].flatMap((match) => {
+    return match === undefined ? [] : [{ source: 'current' as const, text: match.line.text }]
+  })
+  if (fatalError !== undefined) return { cause: 'hardware-error', confidence: 'probable', lines: evidenceLines }
+  // Corrected errors do not cause a reset.
+  if (loggedError === undefined || findLastMatch(matches, 'hardware-harmless') !== undefined) return undefined
+  return { cause: 'hardware-error', confidence: 'possible', lines: evidenceLines }
+}
+
+const FENCE_ACKNOWLEDGED_PATTERN = /fencing: acknowledged - got agent lock for node '/
+
+/**
+ * Returns the log line in which another node acquired this node's HA lock. The line shows that HA was active on this
+ * node, but not why the node went down.
+ */
+export function findPeerFenceLine({ also }: RebootEvidence): EvidenceLine | undefined {
+  const text = also.peerLines?.find((line) => FENCE_ACKNOWLEDGED_PATTERN.test(line))
+  return text === undefined ? undefined : { source: 'peers', text }
+}

@@ -1,0 +1,56 @@
+import { parseJournalLine } from './journal-line.ts'
+
+/** The membership changes in one node's corosync log, by node ID. */
+export type MembershipChanges = {
+  /** The nodes that sent a leave message, as in a clean stop, and had not rejoined by the next poll. */
+  readonly left: readonly number[]
+  readonly joined: readonly number[]
+  /** The nodes that left but are not yet known to have left cleanly. Pass them in with the next lines. */
+  readonly pending: readonly number[]
+}
+
+/** Matches `A new membership (3.11) was formed. Members joined: 2 left: 1`. */
+const MEMBERSHIP_FORMED_PATTERN =
+  /^\s*\[TOTEM \] A new membership \([^)]*\) was formed\. Members(?: joined:((?: \d+)+))?(?: left:((?: \d+)+))?/
+/**
+ * Matches the corosync message about nodes that disappeared without a leave message, because they died or were cut off.
+ */
+const MISSING_LEAVE_MESSAGE_PATTERN = /^\s*\[TOTEM \] Failed to receive the leave message\. failed:((?: \d+)+)/
+
+/**
+ * Parses the corosync lines since the last poll. A node that stops cleanly sends a leave message, but a dead one does
+ * not.
+ */
+export function parseMembershipChanges(
+  lines: readonly string[],
+  previousPending: readonly number[],
+): MembershipChanges {
+  const newlyLeftIds = new Set<number>()
+  const joined = new Set<number>()
+  const pendingIds = new Set(previousPending)
+  for (const text of lines) {
+    const line = parseJournalLine(text)
+    if (line?.identifier !== 'corosync') continue
+    const membership = MEMBERSHIP_FORMED_PATTERN.exec(line.message)
+    if (membership !== null) {
+      for (const id of parseNodeIds(membership[1])) {
+        joined.add(id)
+        newlyLeftIds.delete(id)
+        pendingIds.delete(id)
+      }
+      for (const id of parseNodeIds(membership[2])) {
+        newlyLeftIds.add(id)
+        joined.delete(id)
+      }
+    }
+    for (const id of parseNodeIds(MISSING_LEAVE_MESSAGE_PATTERN.exec(line.message)?.[1])) {
+      newlyLeftIds.delete(id)
+      pendingIds.delete(id)
+    }
+  }
+  return { left: [...pendingIds], joined: [...joined], pending: [...newlyLeftIds] }
+}
+
+function parseNodeIds(text: string | undefined): number[] {
+  return (text ?? '').trim().split(' ').filter(Boolean).map(Number)
+}

@@ -1,0 +1,142 @@
+import type { Instant } from '../../time.ts'
+
+/**
+ * The outcome of polling a UPS. The failures are distinct because each needs a different remedy:
+ * - `heard`: upsd reported the status of the UPS.
+ * - `stale`: the driver has stalled (`ERR DATA-STALE`).
+ * - `driver-gone`: the driver is not running (`ERR DRIVER-NOT-CONNECTED`).
+ * - `waiting`: the driver has only just started (status `WAIT`).
+ * - `unreachable`: upsd does not respond.
+ * - `refused`: upsd rejected the user or password.
+ * - `unknown-ups`: upsd has no UPS of this name.
+ * - `broken`: the response violates the protocol.
+ * - `unclear`: the status does not show the power source, such as `OFF` alone.
+ */
+export type UpsPollOutcome =
+  | 'heard'
+  | 'stale'
+  | 'driver-gone'
+  | 'waiting'
+  | 'unreachable'
+  | 'refused'
+  | 'unknown-ups'
+  | 'broken'
+  | 'unclear'
+
+/** The result of one poll of a UPS. Values that the UPS did not report are undefined. */
+export type UpsReading = {
+  /** The name of the UPS in the watchdog's configuration. */
+  readonly ups: string
+  readonly at: Instant
+  readonly hearing: UpsPollOutcome
+  /**
+   * The sequence number of the connection to upsd, starting at 1. If it differs between two readings, changes in
+   * between may have been missed.
+   */
+  readonly connection: number
+  /**
+   * The upper-case flags of `ups.status`, such as `OB`, `LB` or `DISCHRG`. It is empty unless the outcome is `heard` or
+   * `unclear`.
+   */
+  readonly status: readonly string[]
+  /** The values of battery.charge and battery.charge.low, in percent. */
+  readonly chargePercent?: number
+  readonly lowChargePercent?: number
+  /** The values of battery.runtime and battery.runtime.low, in milliseconds. */
+  readonly runtimeMs?: number
+  readonly lowRuntimeMs?: number
+  /** The value of ups.load, in percent of the UPS's capacity. */
+  readonly loadPercent?: number
+  /** The values of ups.realpower (or an estimate from the load) and ups.realpower.nominal. */
+  readonly watts?: number
+  readonly nominalWatts?: number
+  readonly inputVolts?: number
+  readonly model?: string
+  /** The text of ups.alarm, as the driver reports it. */
+  readonly alarm?: string
+  /** The value of ups.test.result, if the last self-test failed. */
+  readonly testFailed?: string
+  /**
+   * The reason why upsd rejects the LOGIN command. Without a login, the NUT primary does not wait for the watchdog's
+   * hosts to shut down.
+   */
+  readonly loginRefused?: string
+  /** A message about a failed or unusual poll, which never contains a secret. */
+  readonly sentence?: string
+}
+
+/** The state of a Proxmox cluster, limited to what the power failure plan needs. Hosts have their configured names. */
+export type PowerPlanCluster = {
+  readonly cluster: string
+  readonly at: Instant
+  /** Whether a node with quorum has recently reported this data. Otherwise the data is the last known state. */
+  readonly trusted: boolean
+  readonly nodes: readonly PowerPlanNode[]
+  readonly guests: readonly PowerPlanGuest[]
+  /** The guests that were running when the cluster last had quorum. It is set only if `trusted` is false. */
+  readonly lastRunning?: readonly PowerPlanGuest[]
+  readonly ha: PowerPlanHaState
+  readonly quorum?: { readonly present: number; readonly needed: number; readonly qdeviceVotes: number }
+  /** Whether Ceph is installed and its status can be read. */
+  readonly ceph: boolean
+  /** The cluster-wide Ceph flags, regardless of who set them. */
+  readonly cephFlags?: readonly string[]
+  /** Ceph's health checks, except for muted ones and the one about `noout`. */
+  readonly cephTroubles?: readonly string[]
+  /** The API privileges that the plan lacks, such as `VM.PowerMgmt on /vms`, or undefined if that is unknown. */
+  readonly lacks?: readonly { readonly for: 'nodes' | 'guests' | 'ha' | 'ceph'; readonly sentence: string }[]
+  readonly replication: readonly {
+    readonly job: string
+    readonly node: string
+    readonly lastSyncMs: number
+    readonly failing: boolean
+  }[]
+}
+
+export type PowerPlanNode = {
+  readonly node: string
+  /** The configured host for this node, if there is one. */
+  readonly host?: string
+  readonly online: boolean
+  readonly votes: number
+  /** Whether Proxmox has a MAC address for waking the node, or undefined if that is unknown. */
+  readonly wakeable?: boolean
+}
+
+export type PowerPlanGuest = {
+  /** The guest ID, such as `qemu/100` or `lxc/101`. */
+  readonly guest: string
+  readonly name: string
+  readonly node: string
+  /** Whether the guest is running, or undefined if that is unknown. */
+  readonly running?: boolean
+  readonly tags: readonly string[]
+  readonly onboot: boolean
+  /** The order from the `startup` setting. As in Proxmox, guests without one start last and stop first. */
+  readonly order?: number
+  readonly upMs?: number
+  readonly downMs?: number
+  /**
+   * Whether HA manages the guest. If so, HA starts and stops the guest, unless HA is disarmed or is set to ignore the
+   * guest.
+   */
+  readonly ha: boolean
+  readonly locked: boolean
+  /** The kind of lock, such as `backup`, `snapshot` or `migrate`. */
+  readonly lock?: string
+}
+
+export type PowerPlanHaState = {
+  /** Whether no node can fence itself, because HA manages nothing or is disarmed in a mode other than `freeze`. */
+  readonly quiet: boolean
+  /** The nodes whose LRM may hold the watchdog. */
+  readonly holding?: readonly string[]
+  readonly disarmed?: boolean
+  /** The method for making HA release the watchdogs. If it is `none`, `why` gives the reason. */
+  readonly way: 'disarm' | 'ignore' | 'none'
+  readonly why?: string
+  /** The resources that HA manages, with their requested states. */
+  readonly services: readonly { readonly sid: string; readonly request: string }[]
+  /** A description of a fence, recovery or migration that is in progress. */
+  readonly busy?: string
+}

@@ -1,0 +1,176 @@
+import { oldestMajorVersion } from '../audit/access/features.ts'
+import { findMissingPrivileges, type Permissions } from '../audit/access/privileges.ts'
+import { describeCriticalTasksByNode } from '../cluster/critical-tasks.ts'
+import type { ClusterModel, GuestModel, NodeModel, ReplicationModel } from '../cluster/model-types.ts'
+import { isWatchdogGuest } from '../cluster/peer-view.ts'
+import { isRunning, isTaskSuccessful } from '../cluster/tasks.ts'
+import type { Section, StorageStatus, Task } from '../cluster/types.ts'
+import { runsQdevice, toServer } from '../placement/failover-context.ts'
+import { toPlacementNodes } from '../placement/fit.ts'
+import type { UpdateClusterState, UpdateGuest, UpdateNode } from '../state/features/update-observation.ts'
+import { memoizeByIdentity } from '../state/memoize.ts'
+import { elapsedMs, type Instant } from '../time.ts'
+import { toPowerPlanCluster } from '../ups/site.ts'
+
+export type UpdateClusterSources = {
+  readonly findHostName: (node: string) => string | undefined
+  readonly ownAddresses: readonly string[]
+  readonly permissions?: Permissions
+  /** The status that each node has reported for its own storages since `freshnessCutoff`. */
+  readonly storagesByNode?: Readonly<Record<string, readonly StorageStatus[] | undefined>>
+  /** The status of failed tasks with the reason from their logs, by task ID. */
+  readonly taskFailureReasons?: ReadonlyMap<string, string>
+  /** Readings from before this time are ignored. */
+  readonly freshnessCutoff: Instant
+}
+
+const ESSENTIAL_SECTIONS: readonly Section[] = ['status', 'resources', 'ha', 'tasks']
+const QUORUM_SECTIONS: readonly Section[] = ['votes', 'qdevice']
+/** The parts of the cluster's status that are fetched again for each observation. */
+export const UPDATE_STATUS_SECTIONS: readonly Section[] = [
+  ...ESSENTIAL_SECTIONS,
+  ...QUORUM_SECTIONS,
+  'replication',
+  'ceph',
+]
+const REPLICATION_GRACE_S = 600
+
+/**
+ * Returns the cluster's state for an update, or undefined unless a node with quorum has just reported every essential
+ * section.
+ */
+export function buildUpdateClusterState(
+  model: ClusterModel,
+  sources: UpdateClusterSources,
+): UpdateClusterState | undefined {
+  const { margin, sections } = model
+  const maxAgeMs = elapsedMs(sources.freshnessCutoff, model.at)
+  const isFresh = (section: Section) => (sections[section]?.ageMs ?? Number.POSITIVE_INFINITY) <= maxAgeMs
+  const requiredSections = model.nodes.length === 1 ? ESSENTIAL_SECTIONS : [...ESSENTIAL_SECTIONS, ...QUORUM_SECTIONS]
+  if (margin === undefined || !requiredSections.every(isFresh)) return undefined
+  const { guests, ha, ceph, cephFlags, cephTroubles } = toPowerPlanCluster(
+    model,
+    sources.findHostName,
+    sources.permissions,
+  )
+  const guestModels = new Map(model.guests.map((guest) => [guest.id, guest]))
+  const jobs = model.replication.filter(({ idle }) => idle === undefined)
+  const jobsByGuest = Map.groupBy(model.replication, ({ guest }) => guest)
+  const failures = findFailedHaTasks(model)
+  const hasCephTimedOut = model.nodes.some(({ errors }) => errors.ceph?.code === 'timeout')
+  const troubles = (isFresh('ceph') ? cephTroubles : undefined) ?? ['its status is unavailable']
+  return {
+    margin,
+    qdeviceNode: model.nodes.find((node) => runsQdevice(model, toServer(node)))?.name,
+    uncertaintyReason: model.viewComparison.uncertaintyReason,
+    nodes: buildUpdateNodes(model, sources),
+    guests: guests.map((guest) => {
+      const found = guestModels.get(guest.guest) as GuestModel
+      const guestJobs = jobsByGuest.get(found.vmid) ?? []
+      const failedTask = failures.get(found.vmid)
+      return {
+        ...guest,
+        memoryBytes: found.row.memoryMaxBytes,
+        replicatedTo: guestJobs.filter(({ idle }) => idle === undefined).map(({ target }) => target),
+        replicationJobs: guestJobs.map(({ target, idle }) => ({ target, isRemoved: idle === 'being removed' })),
+        lastFailure: failedTask && (sources.taskFailureReasons?.get(failedTask.upid) ?? failedTask.status),
+        isStoppedInHa: found.ha?.requestState === 'stopped',
+        addresses: found.addresses,
+        runsWatchdog: isWatchdogGuest(found, sources.ownAddresses),
+      }
+    }),
+    ha: {
+      inUse: ha.services.length > 0,
+      disarmed: ha.disarmed === true,
+      busy: ha.busy,
+      services: ha.services,
+      holding: ha.holding ?? [],
+      canDisarm: ha.way === 'disarm',
+      disarmBlocker: ha.why,
+    },
+    tasks: Object.values(describeCriticalTasksByNode(model)),
+    replication: jobs.map((job) => ({ job: job.id, isStale: isReplicationStale(job, model.at) })),
+    ceph: ceph || hasCephTimedOut ? { noout: cephFlags?.includes('noout') === true, troubles } : undefined,
+    missingPrivileges: listMissingPrivileges(model, sources.permissions, ceph),
+  }
+}
+
+const MIGRATION_AND_START_TASKS = ['qmigrate', 'vzmigrate', 'qmstart', 'vzstart']
+const RECENT_FAILURE_WINDOW_S = 3_600
+
+/** Returns the last migration or start of each HA guest, by VMID, if it failed recently. */
+export function findFailedHaTasks({ tasks, ha, at }: ClusterModel): ReadonlyMap<number, Task> {
+  const haGuestIds = new Set(ha?.value.services.map(({ sid }) => sid.split(':')[1]))
+  const finishedTasks = tasks.filter(
+    (task) => MIGRATION_AND_START_TASKS.includes(task.type) && haGuestIds.has(task.id) && !isRunning(task),
+  )
+  const lastTaskByGuest = new Map(
+    finishedTasks.sort((a, b) => (a.endS ?? 0) - (b.endS ?? 0)).map((task) => [Number(task.id), task]),
+  )
+  const sinceS = at.wallMs / 1_000 - RECENT_FAILURE_WINDOW_S
+  return new Map([...lastTaskByGuest].filter(([, task]) => !isTaskSuccessful(task) && (task.endS ?? 0) >= sinceS))
+}
+
+function buildUpdateNodes(model: ClusterModel, { findHostName, storagesByNode }: UpdateClusterSources): UpdateNode[] {
+  return toPlacementNodes(model).map((placementNode, index) => {
+    const { name, standing, row } = model.nodes[index] as NodeModel
+    return {
+      ...placementNode,
+      host: findHostName(name),
+      uptimeS: row?.uptimeS ?? 0,
+      answers: standing === 'fresh',
+      isStartingGuests: model.tasks.some((task) => task.node === name && task.type === 'startall' && isRunning(task)),
+      storages:
+        storagesByNode?.[name]
+          ?.filter(({ enabled, active }) => enabled && active)
+          .map((storage) => ({ ...storage, confirmed: true })) ?? placementNode.storages,
+    }
+  })
+}
+
+function isReplicationStale(
+  { failures, lastSyncS, nextSyncS, durationS, fresh }: ReplicationModel,
+  now: Instant,
+): boolean {
+  const isOverdue = nextSyncS > 0 && now.wallMs / 1_000 > nextSyncS + durationS + REPLICATION_GRACE_S
+  return !fresh || failures > 0 || lastSyncS === 0 || isOverdue
+}
+
+function listMissingPrivileges(
+  { nodes }: ClusterModel,
+  permissions: Permissions | undefined,
+  hasCeph: boolean,
+): string[] {
+  if (permissions === undefined) return []
+  const major = oldestMajorVersion(nodes.map(({ version }) => version))
+  // Without read privileges, the API hides guests, so a host that is full of guests would look empty.
+  return (['views', 'host-updates', ...(hasCeph ? (['ceph-flags'] as const) : [])] as const)
+    .flatMap((feature) => findMissingPrivileges(feature, permissions, major))
+    .map(({ privilege, path }) => `${privilege} on ${path}`)
+}
+
+/** Returns the other node if this is a cluster of two without a QDevice, which has no quorum without `node`. */
+export function findTwoNodePeer({ nodes, margin }: UpdateClusterState, node: string): string | undefined {
+  if (nodes.length !== 2 || margin.qdevice !== 'none' || margin.isQuorumCritical[node] !== true) return undefined
+  return nodes.find((candidate) => candidate.node !== node)?.node
+}
+
+const indexGuestsByNode = memoizeByIdentity((guests: UpdateClusterState['guests']) =>
+  Map.groupBy(guests, ({ node }) => node),
+)
+const indexGuestsById = memoizeByIdentity(
+  (guests: UpdateClusterState['guests']) => new Map(guests.map((guest) => [guest.guest, guest])),
+)
+
+export function guestsOnNode(clusterState: UpdateClusterState, node: string): readonly UpdateGuest[] {
+  return indexGuestsByNode(clusterState.guests).get(node) ?? []
+}
+
+export function findGuestById(clusterState: UpdateClusterState, id: string): UpdateGuest | undefined {
+  return indexGuestsById(clusterState.guests).get(id)
+}
+
+/** Guests whose state is unknown count as running. */
+export function runningGuestsOnNode(clusterState: UpdateClusterState, node: string): readonly UpdateGuest[] {
+  return guestsOnNode(clusterState, node).filter((guest) => guest.running !== false)
+}

@@ -1,0 +1,92 @@
+import { formatList } from '../../format.ts'
+import { findHostPolicy } from '../../power/arbiter.ts'
+import {
+  arePrimaryOutletsProven,
+  findLatestProof,
+  getPrimaryOutletKeys,
+  hasFailedToBootInTest,
+} from '../../queries/proofs.ts'
+import type { UpdatesPolicy } from '../../state/features/updates.ts'
+import type { HostPolicy } from '../../state/policy.ts'
+import type { State } from '../../state/types.ts'
+import { addMs, elapsedMs, type Instant } from '../../time.ts'
+import { guestsOnNode } from '../cluster-state.ts'
+import type { HostContext, InspectedHostContext } from '../host-context.ts'
+import type { UpdateRunEditor } from '../run-editor.ts'
+import { powerCutBlockers } from './checks.ts'
+import { estimateGuestMovesMs, estimatePowerCutMs } from './estimate.ts'
+
+/** Reports whether updates are configured to test recovery, and the host's last proof is missing or too old. */
+export function isRecoveryTestDue(state: State, policy: UpdatesPolicy, host: HostPolicy, now: Instant): boolean {
+  if (policy.proveRecoveryAfterMs === undefined || host.levels.length === 0) return false
+  const lastProof = findLatestProof(state, host)
+  return lastProof === undefined || elapsedMs(lastProof.at, now) >= policy.proveRecoveryAfterMs
+}
+
+/** Returns the reason why an update must skip a host's due recovery test, or undefined if the test can run. */
+export function findTestSkipReason(
+  state: State,
+  host: HostPolicy,
+  context: InspectedHostContext,
+  moves: Parameters<typeof powerCutBlockers>[3],
+  now: Instant,
+): string | undefined {
+  const { name } = host
+  if (!arePrimaryOutletsProven(state, host))
+    return `Its outlet has never been verified. Run proxmox-watchdog outlets verify ${name} --drain once.`
+  if (hasFailedToBootInTest(state, name))
+    return `It did not come back by itself in its last test. Fix the cause, then run proxmox-watchdog outlets verify ${name} --drain.`
+  const persistentBlockers = powerCutBlockers(state, host, context, moves, now).filter((hold) => hold.lasting)
+  if (persistentBlockers[0] !== undefined) return persistentBlockers[0].sentence
+  // The reboot has started these guests, so the test would have to shut them down a second time.
+  const migratedIds = new Set(
+    moves.flatMap(({ guest, handling }) => (handling === 'ha' || handling === 'migrate' ? [guest] : [])),
+  )
+  const autostartGuests = guestsOnNode(context.site, context.node.node).filter(
+    ({ guest, onboot, ha }) => onboot && !ha && !migratedIds.has(guest),
+  )
+  return autostartGuests.length === 0
+    ? undefined
+    : `It starts ${formatList(autostartGuests.map((guest) => guest.name))} at boot, so it is not free of guests.`
+}
+
+/**
+ * Starts a recovery test of a host that an update has just rebooted, if a test is due. It must be called after the new
+ * kernel has become the default and before any guest is moved back. Returns true if a test was started, in which case
+ * the host must not be put back into service yet.
+ */
+export function startRecoveryTestIfDue(editor: UpdateRunEditor, context: HostContext): boolean {
+  const { state, now } = editor.draft
+  const { run, host: update } = editor
+  const host = findHostPolicy(state, update.host)
+  const isConfirmed = update.reboot !== undefined && update.result === 'updated' && update.trouble === undefined
+  if (host === undefined || !isConfirmed || update.proof !== undefined || run.abortedBy !== undefined) return false
+  const prefix = `The recovery of ${host.name} was not tested.`
+  if (!isRecoveryTestDue(state, editor.policy, host, now) || update.notes.some((note) => note.startsWith(prefix)))
+    return false
+  const { inspected } = context
+  const skipReason = run.hosts.some(({ proof }) => proof?.outcome?.ok === false)
+    ? 'An earlier test in this update did not pass.'
+    : inspected.ok
+      ? findTestSkipReason(state, host, { ...context, facts: inspected.facts }, update.guests, now)
+      : inspected.sentence
+  if (skipReason !== undefined) {
+    editor.note(`${prefix} ${skipReason}`)
+    return false
+  }
+  const durationMs = estimatePowerCutMs(state, host.name) + estimateGuestMovesMs(context.site, update.guests)
+  editor.goToStep('rebooting', {
+    proof: {
+      kind: 'recovery-test',
+      outlets: getPrimaryOutletKeys(host),
+      mappingHash: host.mappingHash,
+      expectedEndAt: addMs(now, durationMs),
+      evidence: 'proven',
+      times: {},
+    },
+  })
+  editor.draft.report('proof-started', `Testing the recovery of ${host.name} while no guests are running on it.`, {
+    host: host.name,
+  })
+  return true
+}

@@ -1,0 +1,293 @@
+import { endAttempt, INITIAL_ATTEMPT, mayRetry, sendAttempt } from '../actions/attempt.ts'
+import type { Hold } from '../codes.ts'
+import { asClause, formatDurationText, withGuestTitles } from '../format.ts'
+import { currentHost, hasUpdateStopped } from '../queries/active-update.ts'
+import { getRunDisplayName } from '../queries/proofs.ts'
+import type { Draft } from '../state/draft.ts'
+import { elapsedSinceMs, processUptimeMs } from '../state/elapsed.ts'
+import { type ActionResult, describeAction } from '../state/features/cluster-actions.ts'
+import type { ProofProgress } from '../state/features/proofs.ts'
+import type {
+  GuestMove,
+  HostStep,
+  HostUpdate,
+  SentAction,
+  UpdateActionPayload,
+  UpdateRun,
+  UpdatesPolicy,
+} from '../state/features/updates.ts'
+import { getMeta } from '../state/initial.ts'
+import type { Instant } from '../time.ts'
+
+export const MAX_ATTEMPTS = 3
+/**
+ * The time to wait for an action to become visible. Proxmox shows a change, and HA acts on a command, within two rounds
+ * of ten seconds.
+ */
+export const ACTION_SETTLE_MS = 30_000
+const BRIEF_WAIT_MS = 5 * 60_000
+const ACTION_TIMEOUT_MS = 10 * 60_000
+/** Deadlines do not expire this soon after a start, so that the watchdog can first observe the cluster. */
+const STARTUP_GRACE_MS = 2 * 60_000
+
+/** Edits the active rolling update during one decision. Every change is written to the pending state immediately. */
+export class UpdateRunEditor {
+  readonly draft: Draft
+  readonly policy: UpdatesPolicy
+  readonly #runId: string
+
+  constructor(draft: Draft, policy: UpdatesPolicy, id: string) {
+    this.draft = draft
+    this.policy = policy
+    this.#runId = id
+  }
+
+  get run(): UpdateRun {
+    return this.draft.state.updateRuns[this.#runId] as UpdateRun
+  }
+
+  /**
+   * The host that is being updated. An active update always has such a host, because the update ends when its last host
+   * is finished.
+   */
+  get host(): HostUpdate {
+    return currentHost(this.run) as HostUpdate
+  }
+
+  sinceMs(at: Instant): number {
+    return elapsedSinceMs(this.draft.state, at, this.draft.now)
+  }
+
+  isDeadlineExceeded(since: Instant, deadlineMs: number): boolean {
+    return this.sinceMs(since) >= deadlineMs && processUptimeMs(this.draft.state, this.draft.now) >= STARTUP_GRACE_MS
+  }
+
+  set(patch: Partial<UpdateRun>): void {
+    this.draft.put('updateRuns', this.#runId, { ...this.run, ...patch })
+  }
+
+  setHost(patch: Partial<HostUpdate>, name = this.host.host): void {
+    this.set({ hosts: this.run.hosts.map((update) => (update.host === name ? { ...update, ...patch } : update)) })
+  }
+
+  /** Stores the progress of the given guests, replacing any earlier entries for them. */
+  setGuests(moves: readonly GuestMove[]): void {
+    if (moves.length === 0) return
+    const movesByGuest = new Map([...this.host.guests, ...moves].map((move) => [move.guest, move]))
+    this.setHost({ guests: [...movesByGuest.values()] })
+  }
+
+  note(sentence: string): void {
+    if (!this.host.notes.includes(sentence)) this.setHost({ notes: [...this.host.notes, sentence] })
+  }
+
+  /** Records a problem that stops the run after the host has been put back into service. */
+  recordDeferredProblem(code: string, sentence: string): void {
+    if (this.host.notes.includes(sentence)) return
+    this.note(sentence)
+    this.setHost({ trouble: this.host.trouble ?? { code, sentence } })
+  }
+
+  goToStep(step: HostStep, patch: Partial<HostUpdate> = {}): void {
+    this.setHost({ ...patch, step, since: this.draft.now })
+    this.set({ turn: this.run.turn + 1, waiting: undefined })
+  }
+
+  /** The progress of the current host's test. Use it only in steps that run as part of a test. */
+  get proof(): ProofProgress {
+    return this.host.proof as ProofProgress
+  }
+
+  setTestProgress(patch: Partial<ProofProgress>): void {
+    this.setHost({ proof: { ...this.proof, ...patch } })
+  }
+
+  /**
+   * Reports whether the current host's test is in progress: it has no result, and the host is not yet being restored.
+   */
+  get isTestInProgress(): boolean {
+    const { proof, step } = this.host
+    const isRestoring = step === 'starting-guests' || step === 'leaving-maintenance' || step === 'returning-guests'
+    return proof !== undefined && proof.outcome === undefined && !isRestoring
+  }
+
+  /** Records the result of the test, and starts putting the host back into service unless it may be without power. */
+  finishTest(ok: boolean, code: string, reason: string): void {
+    const { host, step } = this.host
+    const sentence = ok ? reason : `The ${this.proof.kind.replace('-', ' ')} of ${host} did not pass. ${reason}`
+    this.setTestProgress({ outcome: { ok, code, sentence, at: this.draft.now }, load: undefined })
+    if (step === 'booting' || step === 'observing') this.set({ turn: this.run.turn + 1, waiting: undefined })
+    else this.goToStep('starting-guests')
+  }
+
+  /**
+   * Stops the run until it is resumed. If a test is in progress, the test fails instead, and the run stops only if the
+   * host has not come back from the power cut.
+   */
+  stop(code: string, sentence: string): void {
+    const onlyFailsTest = this.isTestInProgress && this.host.step !== 'booting'
+    if (this.isTestInProgress) this.finishTest(false, code, sentence)
+    if (!onlyFailsTest) stopRun(this.draft, this.run, code, sentence)
+  }
+
+  reportProgress(what: string): void {
+    const { host, proof } = this.host
+    this.draft.report('update-progress', `${proof ? 'Testing' : 'Updating'} ${host}: ${what}.`, { host })
+  }
+
+  /** Waits without a deadline, for a condition that ends by itself or has its own alert. */
+  rest(code: string, sentence: string): void {
+    if (this.run.waiting?.sentence !== sentence) this.set({ waiting: { code, sentence } })
+  }
+
+  /**
+   * Waits with a deadline. The deadline is measured from the last progress, so a change in the reason for waiting does
+   * not extend it.
+   */
+  wait(code: string, sentence: string, deadlineMs = this.#stepDeadlineMs()): void {
+    const { waiting } = this.run
+    const since = waiting?.since ?? this.draft.now
+    if (this.isDeadlineExceeded(since, deadlineMs))
+      this.stop(
+        code,
+        `${sentence} The ${getRunDisplayName(this.run)} timed out after waiting ${formatDurationText(deadlineMs)}.`,
+      )
+    else if (waiting?.sentence !== sentence || waiting.since !== since) this.set({ waiting: { code, sentence, since } })
+  }
+
+  /**
+   * Waits for a few minutes at most. Use this method if the host may be down, because the update suppresses the host's
+   * alerts.
+   */
+  waitBriefly(code: string, sentence: string): void {
+    const { waiting } = this.run
+    const since = waiting?.since ?? this.draft.now
+    const briefSince = waiting?.briefSince ?? this.draft.now
+    if (this.isDeadlineExceeded(briefSince, BRIEF_WAIT_MS)) this.stop(code, sentence)
+    else if (waiting?.briefSince === undefined) this.set({ waiting: { code, sentence, since, briefSince } })
+  }
+
+  #stepDeadlineMs(): number {
+    const { step } = this.host
+    if (step === 'booting') return this.policy.rebootDeadlineMs
+    const movesGuests = step === 'entering-maintenance' || step === 'draining' || step === 'returning-guests'
+    return movesGuests ? this.policy.migrationDeadlineMs : this.policy.waitDeadlineMs
+  }
+
+  /**
+   * Reports whether any condition blocks the update. If so, the update waits, or stops if a condition needs an
+   * operator.
+   */
+  isBlockedBy(blockers: readonly Hold[]): boolean {
+    const persistentBlockers = blockers.filter((blocker) => blocker.lasting)
+    const reportedBlockers = persistentBlockers.length > 0 ? persistentBlockers : blockers
+    if (reportedBlockers[0] === undefined) return false
+    const sentence = [...new Set(reportedBlockers.map((blocker) => blocker.sentence))].join(' ')
+    if (persistentBlockers.length > 0) this.stop(reportedBlockers[0].code, sentence)
+    else this.wait(reportedBlockers[0].code, sentence)
+    return true
+  }
+
+  /** Reports whether the given action was the last one sent, and was accepted. */
+  wasActionAccepted(work: UpdateActionPayload): boolean {
+    const { lastAction } = this.run
+    return lastAction?.what === describeUpdateAction(work, this.host) && lastAction.taken === true
+  }
+
+  /** Reports whether the effect of the last action may not be visible yet. */
+  isSettling(): boolean {
+    const { lastAction } = this.run
+    return lastAction !== undefined && !mayRetry(this.draft, lastAction)
+  }
+
+  /**
+   * Sends an action, or waits for its last attempt to take effect. `hostPatch` are stored with the action. Returns an error
+   * message once the attempts are used up.
+   */
+  trySendAction(work: UpdateActionPayload, hostPatch: Partial<HostUpdate> = {}): string | undefined {
+    const { draft, run } = this
+    const { host, cluster } = this.host
+    const what = describeUpdateAction(work, this.host)
+    const subject = work.do === 'migrate-guest' ? `${work.guest} from ${work.node}` : undefined
+    const last = run.lastAction
+    const previousAttempt =
+      last !== undefined && (last.subject ?? last.what) === (subject ?? what) ? last : INITIAL_ATTEMPT
+    if (!mayRetry(draft, previousAttempt)) return undefined
+    if (previousAttempt.attempts >= MAX_ATTEMPTS) {
+      return `Could not ${withGuestTitles(last?.what ?? what, this.host.guests)}: ${asClause(previousAttempt.lastError ?? 'it was accepted, but had no effect')}.`
+    }
+    const limitMs = this.#actionTimeoutMs(work)
+    const attempt = sendAttempt(draft, previousAttempt, limitMs, (id) => ({
+      kind: 'update-action',
+      action: { id, cluster, host, work, limitMs },
+    }))
+    const lastAction = {
+      ...attempt,
+      id: attempt.actionId,
+      what,
+      subject,
+      epoch: getMeta(draft.state).epoch,
+      at: draft.now,
+    }
+    this.setHost(hostPatch)
+    this.set({ turn: run.turn + 1, waiting: undefined, lastAction })
+    const attemptSuffix = attempt.attempts > 1 ? ` (attempt ${attempt.attempts})` : ''
+    this.reportProgress(withGuestTitles(what, this.host.guests) + attemptSuffix)
+    return undefined
+  }
+
+  /** Sends an action with retries, and stops the update once the attempts are used up. */
+  send(work: UpdateActionPayload, hostPatch?: Partial<HostUpdate>): void {
+    const failure = this.trySendAction(work, hostPatch)
+    if (failure !== undefined) this.stop(`${work.do}-failed`, failure)
+  }
+
+  #actionTimeoutMs(work: UpdateActionPayload): number {
+    if (work.do === 'migrate-guest') return this.policy.migrationDeadlineMs
+    return ACTION_TIMEOUT_MS + (work.do === 'stop-guest' ? work.timeoutMs : 0)
+  }
+}
+
+/** Returns the last action, updated with its result or its timeout. */
+export function applyActionResult(draft: Draft, last: SentAction, result: ActionResult): SentAction {
+  const { id, what, subject } = last
+  const { epoch } = getMeta(draft.state)
+  return { ...endAttempt(draft, last, result, () => ACTION_SETTLE_MS), id, what, subject, epoch, at: draft.now, result }
+}
+
+/** Pauses the run and alerts the operator. The first reason is kept until the run is resumed. */
+export function stopRun(draft: Draft, run: UpdateRun, code: string, reason: string): void {
+  if (hasUpdateStopped(run)) return
+  const sentence = reason + formatQuorumAdvice(currentHost(run))
+  const paused = { code, sentence, at: draft.now }
+  draft.put('updateRuns', run.id, { ...run, turn: run.turn + 1, waiting: undefined, paused })
+  draft.report('update-stopped', `The ${getRunDisplayName(run)} has stopped: ${sentence}`, { guards: [code] })
+}
+
+/** The watchdog never forces quorum itself: if the other node were alive, both could run the same guest. */
+function formatQuorumAdvice(update: HostUpdate | undefined): string {
+  const survivor = update?.step === 'booting' ? update.reboot?.survivor : undefined
+  if (survivor === undefined) return ''
+  return ` Without ${update?.host}, ${survivor} has no quorum: its guests keep running, but none can start. If ${update?.host} does not return, first make sure that it is powered off, and only then run "pvecm expected 1" on ${survivor}.`
+}
+
+export function describeUpdateAction(work: UpdateActionPayload, { host, cluster }: HostUpdate): string {
+  switch (work.do) {
+    case 'maintenance':
+      return work.enable ? `put ${host} into HA maintenance` : `take ${host} out of HA maintenance`
+    case 'upgrade':
+      return `upgrade the packages of ${host}`
+    case 'try-kernel':
+      return `set ${host} to boot kernel ${work.kernel} once, and ${work.fallback} by default`
+    case 'end-trial':
+      return `make the new kernel the default on ${host}`
+    case 'reboot':
+      return `reboot ${host}`
+    case 'load':
+      return `keep the CPUs of ${host} busy for ${formatDurationText(work.seconds * 1_000)} (round ${work.pulse})`
+    case 'sync':
+      return `sync the file systems of ${host}`
+    default:
+      return describeAction({ ...work, cluster })
+  }
+}

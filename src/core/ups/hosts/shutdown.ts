@@ -1,0 +1,386 @@
+import { INITIAL_ATTEMPT, mayRetry, sendPlanAction } from '../../actions/attempt.ts'
+import { asClause, formatDurationText, formatList } from '../../format.ts'
+import { LRM_IDLE_MS } from '../../node-watchdog/lrm.ts'
+import { findInstallingUpdate, hasUpdateStopped } from '../../queries/active-update.ts'
+import { isIdle, isShutdownOver, runsWatchdog } from '../../queries/plan-progress.ts'
+import type { HostProgress } from '../../state/features/ups.ts'
+import { getClusterFeeds, getRoundState } from '../../state/initial.ts'
+import { addMs, elapsedMs, type Instant } from '../../time.ts'
+import { computeHostBattery, findShutdownUrgency, mayShutDown } from '../battery/runtime.ts'
+import { markGuestsForShutdown, recordClusterGuests, stopGuests } from '../guests/stop.ts'
+import { setNooutFlag } from '../ha/ceph-flags.ts'
+import { wouldLoseQuorumWithout } from '../ha/quorum.ts'
+import { type HaReleaseState, releaseHaWatchdogs } from '../ha/release.ts'
+import type { OutageEditor } from '../outage-editor.ts'
+import { isOutOfBudget } from '../timing/due.ts'
+import { measuredMs, nodeDurationKey, recordDuration } from '../timing/measured-durations.ts'
+import {
+  checkShutdownValidity,
+  hasWaitedForUptime,
+  isBatteryReported,
+  mayBeBooting,
+  type ShutdownValidity,
+} from './after-blackout.ts'
+import { hasRepliedSince, isVerifiedOff, lastReplyAt, probeHostNow } from './verify-off.ts'
+
+const SHUTDOWN_ACTION_TIMEOUT_MS = 30_000
+const CLUSTER_STATUS_WAIT_MS = 45_000
+/** The number of attempts with one shutdown method before the next is tried. */
+const ATTEMPTS_PER_METHOD = 2
+/** A reply this long after a host was verified off cannot be a delayed packet. */
+const LATE_REPLY_MARGIN_MS = 10_000
+
+/** Advances the shutdown of one host by one step. */
+export function advanceHostShutdown(editor: OutageEditor, name: string): void {
+  const host = editor.outage.hosts[name]
+  switch (host?.step) {
+    case 'preparing':
+      return prepareHostShutdown(editor, host)
+    case 'stopping-guests':
+      return stopGuestsThenHost(editor, host)
+    case 'shutting-down':
+      return waitForHostOff(editor, host)
+    case 'off':
+      return shutDownAgainIfRestarted(editor, host)
+    case 'not-off':
+      return watchOverdueShutdown(editor, host)
+  }
+}
+
+/**
+ * Reports whether a host's shutdown may continue. The shutdown is cancelled if mains power returns before the first
+ * node of the stage has received its shutdown command.
+ */
+function mayContinueShutdown(editor: OutageEditor, host: HostProgress): boolean {
+  return editor.outage.stages[host.stage]?.committedAt !== undefined || isShutdownWarranted(editor, host)
+}
+
+function cancelShutdown(editor: OutageEditor, host: HostProgress): void {
+  editor.setHost(host.host, { step: 'running', since: editor.now, ready: undefined })
+}
+
+function currentShutdownValidity(editor: OutageEditor, host: HostProgress): ShutdownValidity {
+  const { begunAt, lastOnBatteryAt } = editor.outage.stages[host.stage] ?? {}
+  // The host may already have been booting when its stage began, so the time of the last on-battery report is used.
+  // That does not apply to a host that has accepted the shutdown command, because it is shutting down anyway.
+  const decidedAt = host.attempt.taken === true ? begunAt : (lastOnBatteryAt ?? begunAt)
+  return checkShutdownValidity(editor, host, decidedAt ?? host.since)
+}
+
+/**
+ * Reports whether to suspend a host's shutdown, because the battery may have run out during the stage and the host may
+ * have rebooted.
+ */
+function isShutdownSuspendedByBlackout(editor: OutageEditor, host: HostProgress): boolean {
+  const validity = currentShutdownValidity(editor, host)
+  if (validity === 'applies') return false
+  if (validity === 'booted') recordHostRebooted(editor, host)
+  else if (isVerifiedOff(editor.state, host.host, editor.now)) recordHostOff(editor, host)
+  // The plan does not wait for an unresponsive UPS, because that would delay the later stages.
+  else if (isShutdownWarranted(editor, host) || hasWaitedForUptime(editor, host)) cancelShutdown(editor, host)
+  else probeHostNow(editor, host.host)
+  return true
+}
+
+/** Leaves a rebooted host running. Its guests that did not start with it are still started when mains is stable. */
+function recordHostRebooted(editor: OutageEditor, host: HostProgress): void {
+  editor.setHost(host.host, {
+    step: 'running',
+    since: editor.now,
+    onAt: editor.now,
+    ready: undefined,
+    attempt: INITIAL_ATTEMPT,
+  })
+  const sentence = `${host.host} has rebooted since its shutdown stage began and is no longer on battery, so it will be left running.`
+  editor.report('power-node-back', sentence, { host: host.host })
+}
+
+function prepareHostShutdown(editor: OutageEditor, host: HostProgress): void {
+  if (!mayContinueShutdown(editor, host)) return cancelShutdown(editor, host)
+  if (isShutdownSuspendedByBlackout(editor, host)) return
+  if (isWaitingForClusterStatus(editor, host)) return
+  const ha = releaseHaWatchdogs(editor, host.cluster)
+  if (ha === 'wait') return
+  if ((ha === 'refused' || ha === 'holding') && isDeferredForQuorum(editor, host, ha)) return
+  if (ha === 'quiet' && editor.outage.stages[host.stage]?.deferred !== undefined) {
+    editor.setStage(host.stage, { deferred: undefined })
+  }
+  const mustShutDownLast = runsWatchdog(editor.state, host) && ha === 'quiet'
+  if (mustShutDownLast && !isLastHostToShutDown(editor, host)) return
+  recordClusterGuests(editor, host.cluster)
+  editor.setHost(host.host, { step: 'stopping-guests', since: editor.now })
+  markGuestsForShutdown(editor, host)
+  advanceHostShutdown(editor, host.host)
+}
+
+/**
+ * Reports whether to wait for the first cluster report after a start. Without it, the plan would not know which guests
+ * to restart, and the remaining nodes might fence themselves.
+ */
+function isWaitingForClusterStatus(editor: OutageEditor, host: HostProgress): boolean {
+  const { cluster, since } = host
+  // The list of configured clusters is not available right after a start. But if the plan has already sent an HA action
+  // to a cluster, that cluster must be configured.
+  const isClusterConfigured =
+    getClusterFeeds(editor.state).peersConfigured.includes(cluster) || editor.cluster(cluster).haMethod !== undefined
+  if (editor.site(cluster) !== undefined || !isClusterConfigured) return false
+  const waitedMs = Math.min(elapsedMs(since, editor.now), elapsedMs(getRoundState(editor.state).startedAt, editor.now))
+  const remainingMs = isBatteryAlmostEmpty(editor, host) ? 0 : CLUSTER_STATUS_WAIT_MS - waitedMs
+  if (remainingMs > 0) editor.draft.scheduleWakeIn(remainingMs)
+  return remainingMs > 0
+}
+
+/**
+ * Reports whether these nodes must wait, because the others would lose quorum and fence themselves while HA holds the
+ * watchdogs. They then shut down together with the rest of the cluster.
+ */
+function isDeferredForQuorum(
+  editor: OutageEditor,
+  host: HostProgress,
+  ha: Extract<HaReleaseState, 'holding' | 'refused'>,
+): boolean {
+  const remainingHosts = editor.hosts().filter(({ cluster, step }) => cluster === host.cluster && step !== 'off')
+  const leavingHosts = remainingHosts.filter((other) => !isIdle(other))
+  if (!wouldLoseQuorumWithout(editor, host.cluster, leavingHosts)) return false
+  const areAllShuttingDown = remainingHosts.every((other) => other.step !== 'running' || other.stage < 0)
+  if (
+    areAllShuttingDown &&
+    (ha === 'refused' || !hasNodeStayingUp(editor, host.cluster) || isBatteryTooShortToWait(editor, host))
+  )
+    return false
+  const stage = editor.outage.stages[host.stage]
+  if (stage !== undefined && stage.deferred === undefined) {
+    const quorumRisk = `without ${formatList(leavingHosts.map((other) => other.host))} the remaining nodes would lose quorum and fence themselves`
+    const sentence =
+      ha === 'refused'
+        ? `Stage ${stage.name} is delayed until the last stage: HA in cluster ${host.cluster} is still armed, and ${quorumRisk}.`
+        : `Stage ${stage.name} will wait up to ${formatDurationText(msUntilLrmsIdle(editor, host.cluster))} for every LRM in cluster ${host.cluster} to release its watchdog, or until the last stage: ${quorumRisk}.`
+    editor.setStage(host.stage, { deferred: sentence })
+    editor.report('power-stage-deferred', sentence)
+  }
+  return true
+}
+
+/**
+ * Reports whether any node stays up, because it has another power source or no stage. Such a node must not be made to
+ * fence itself.
+ */
+function hasNodeStayingUp(editor: OutageEditor, cluster: string): boolean {
+  const leavingHosts = new Set(editor.hosts().flatMap(({ stage, host }) => (stage >= 0 ? [host] : [])))
+  return (
+    editor
+      .site(cluster)
+      ?.nodes.some(({ host, online }) => online && (host === undefined || !leavingHosts.has(host))) === true
+  )
+}
+
+/** Reports whether waiting longer would leave too little battery for an orderly shutdown. */
+function isBatteryTooShortToWait({ state, policy, outage, now }: OutageEditor, host: HostProgress): boolean {
+  return isOutOfBudget({ state, policy, outage, host, now }, host.stage)
+}
+
+function msUntilLrmsIdle(editor: OutageEditor, name: string): number {
+  const { haFollowedAt } = editor.cluster(name)
+  return Math.max(0, LRM_IDLE_MS - (haFollowedAt === undefined ? 0 : elapsedMs(haFollowedAt, editor.now)))
+}
+
+function stopGuestsThenHost(editor: OutageEditor, host: HostProgress): void {
+  if (!mayContinueShutdown(editor, host)) return cancelShutdown(editor, host)
+  if (isShutdownSuspendedByBlackout(editor, host) || isWaitingForClusterStatus(editor, host)) return
+  markGuestsForShutdown(editor, host)
+  if (!stopGuests(editor, host)) return
+  if (isWaitingForUpgrade(editor, host)) return
+  if (host.ready !== true) editor.setHost(host.host, { ready: true })
+  if (!isNextToShutDown(editor, host) || setNooutFlag(editor, host.cluster) === 'wait') return
+  commitStage(editor, host)
+  editor.setHost(host.host, {
+    step: 'shutting-down',
+    since: editor.now,
+    shutdownAt: editor.now,
+    ready: undefined,
+    attempt: INITIAL_ATTEMPT,
+  })
+  editor.report('power-node-shutting-down', `${host.host} is shutting down${describeGuestOutcome(editor, host)}.`, {
+    host: host.host,
+  })
+  advanceHostShutdown(editor, host.host)
+}
+
+/**
+ * Reports whether to delay a host's shutdown so that dpkg can finish, as long as the battery allows. Once mains is
+ * back, only the update's own deadlines end the wait.
+ */
+function isWaitingForUpgrade(editor: OutageEditor, host: HostProgress): boolean {
+  const run = findInstallingUpdate(editor.state, host.host)
+  return (
+    run !== undefined &&
+    !isBatteryTooShortToWait(editor, host) &&
+    (isShutdownWarranted(editor, host) || !hasUpdateStopped(run))
+  )
+}
+
+function describeGuestOutcome(editor: OutageEditor, { host }: HostProgress): string {
+  const guests = editor.listHostGuests(host)
+  const skippedGuests = guests.filter(({ step }) => step === 'left').map(({ name }) => name)
+  if (skippedGuests.length > 0) return `, which will also stop ${formatList(skippedGuests)}`
+  return guests.some(({ step }) => step === 'stopped') ? ': its guests are down' : ''
+}
+
+/**
+ * Marks the stage as irreversible, so that it completes even if mains returns. If nodes shut down together, this
+ * applies to all their stages.
+ */
+function commitStage(editor: OutageEditor, host: HostProgress): void {
+  const stages = mustShutDownTogether(editor, host)
+    ? hostsStillToShutDown(editor, host).map(({ stage }) => stage)
+    : [host.stage]
+  for (const stage of new Set(stages)) {
+    if (editor.outage.stages[stage]?.committedAt === undefined) editor.setStage(stage, { committedAt: editor.now })
+  }
+  editor.draft.scheduleWakeIn(0)
+}
+
+/**
+ * Reports whether the nodes must shut down all at once, because HA holds the watchdogs and the remaining nodes would
+ * fence themselves.
+ */
+function mustShutDownTogether(editor: OutageEditor, host: HostProgress): boolean {
+  const { ha } = editor.cluster(host.cluster)
+  if (ha === 'quiet' || ha === 'free') return false
+  const leavingHosts = editor
+    .hosts()
+    .filter((other) => other.cluster === host.cluster && !isIdle(other) && other.step !== 'off')
+  return wouldLoseQuorumWithout(editor, host.cluster, leavingHosts)
+}
+
+/** Returns the hosts of the same cluster that still have to shut down. */
+function hostsStillToShutDown(editor: OutageEditor, { cluster }: HostProgress): readonly HostProgress[] {
+  return editor.hosts().filter((other) => other.cluster === cluster && other.stage >= 0 && !isShutdownOver(other))
+}
+
+/**
+ * Reports whether it is a host's turn to shut down. Hosts go in stage order, with the watchdog's host last, unless the
+ * battery is about to run out.
+ */
+function isNextToShutDown(editor: OutageEditor, host: HostProgress): boolean {
+  if (mustShutDownTogether(editor, host)) {
+    return hostsStillToShutDown(editor, host).every(({ ready, step }) => ready === true || step === 'shutting-down')
+  }
+  const earlierHosts = editor.hosts().filter(({ stage }) => stage >= 0 && stage < host.stage)
+  const areEarlierHostsDone = earlierHosts.every(
+    (other) => isShutdownOver(other) || isIdle(other) || runsWatchdog(editor.state, other),
+  )
+  return (
+    (areEarlierHostsDone && (!runsWatchdog(editor.state, host) || isLastHostToShutDown(editor, host))) ||
+    isBatteryAlmostEmpty(editor, host)
+  )
+}
+
+function isBatteryAlmostEmpty(editor: OutageEditor, host: HostProgress): boolean {
+  const { state, policy, outage, now } = editor
+  if (findShutdownUrgency(state, policy, outage, host.hostPlan, now) === undefined) return false
+  const runtimeMs = computeHostBattery(state, policy, outage, host.hostPlan, now)?.runtimeMs
+  return runtimeMs !== undefined && runtimeMs < (measuredMs(state, nodeDurationKey(host.host)) ?? policy.nodeDownMs)
+}
+
+/** Reports whether all other hosts that have to shut down have done so. */
+function isLastHostToShutDown(editor: OutageEditor, current: HostProgress): boolean {
+  return editor
+    .hosts()
+    .filter(({ host, stage }) => host !== current.host && stage >= 0)
+    .every(
+      (other) =>
+        isShutdownOver(other) ||
+        (isIdle(other) && !isShutdownWarranted(editor, other)) ||
+        (runsWatchdog(editor.state, other) && other.host > current.host),
+    )
+}
+
+function waitForHostOff(editor: OutageEditor, host: HostProgress): void {
+  if (isVerifiedOff(editor.state, host.host, editor.now)) return recordHostOff(editor, host)
+  const from = host.shutdownAt ?? host.since
+  const validity = currentShutdownValidity(editor, host)
+  if (validity === 'booted') return recordHostRebooted(editor, host)
+  const { nodeDeadlineMs } = editor.policy
+  const remainingMs = nodeDeadlineMs - elapsedMs(from, editor.now)
+  // If the deadline passed during a blackout, the host may have lost power and rebooted, so the missed deadline is not
+  // reported at once.
+  if (remainingMs > 0) editor.draft.scheduleWakeIn(remainingMs)
+  else if (
+    validity === 'applies' ||
+    editor.draft.hasReached(addMs(getRoundState(editor.state).startedAt, nodeDeadlineMs))
+  ) {
+    return recordShutdownOverdue(editor, host, from)
+  }
+  sendShutdownCommand(editor, host)
+  probeHostNow(editor, host.host)
+}
+
+function recordHostOff(editor: OutageEditor, host: HostProgress): void {
+  editor.setHost(host.host, { step: 'off', since: editor.now, offAt: editor.now, attempt: INITIAL_ATTEMPT })
+  const from = host.shutdownAt
+  const durationMs = from === undefined ? undefined : elapsedMs(from, editor.now)
+  if (durationMs !== undefined && host.step === 'shutting-down')
+    recordDuration(editor.draft, nodeDurationKey(host.host), durationMs)
+  const durationSuffix = durationMs === undefined ? '' : ` ${formatDurationText(durationMs)} after the shutdown command`
+  editor.report('power-node-off', `${host.host} was confirmed to be off${durationSuffix}.`, { host: host.host })
+}
+
+function recordShutdownOverdue(editor: OutageEditor, host: HostProgress, from: Instant): void {
+  editor.setHost(host.host, { step: 'not-off', since: editor.now })
+  const errorNote =
+    host.attempt.lastError === undefined ? '' : ` The command failed: ${asClause(host.attempt.lastError)}.`
+  const detail = host.hostPlan.shutdownBy.length === 0 ? ' No shutdown method is configured for it.' : errorNote
+  editor.report(
+    'power-node-not-off',
+    `${host.host} has still not powered off ${formatDurationText(elapsedMs(from, editor.now))} after the shutdown command. The power failure plan will continue, and the command will be retried while the battery lasts.${detail}`,
+    { host: host.host },
+  )
+}
+
+/**
+ * Sends the shutdown command. An accepted command is repeated only while on battery, so that a rebooted host is not
+ * shut down again.
+ */
+function sendShutdownCommand(editor: OutageEditor, host: HostProgress): void {
+  const { attempt, hostPlan } = host
+  const methods = hostPlan.shutdownBy
+  if (methods.length === 0 || !mayRetry(editor.draft, attempt)) return
+  if (currentShutdownValidity(editor, host) !== 'applies' || mayBeBooting(editor, host)) return
+  const isRetry = attempt.taken === true || attempt.attempts > 0
+  if (isRetry && !isShutdownWarranted(editor, host) && (attempt.taken === true || !isSameBoot(host, editor.now))) return
+  const by = methods[Math.floor(attempt.attempts / ATTEMPTS_PER_METHOD) % methods.length] ?? 'api'
+  const action = { do: 'shutdown-node', cluster: host.cluster, node: host.node, host: host.host, by } as const
+  editor.setHost(host.host, { attempt: sendPlanAction(editor.draft, attempt, action, SHUTDOWN_ACTION_TIMEOUT_MS) })
+}
+
+function isShutdownWarranted({ state, policy, outage, now }: OutageEditor, host: HostProgress): boolean {
+  return mayShutDown(state, policy, outage, host.hostPlan, now)
+}
+
+function isSameBoot({ shutdownAt }: HostProgress, now: Instant): boolean {
+  return shutdownAt === undefined || shutdownAt.bootId === now.bootId
+}
+
+/** Shuts a host down again if a person or its firmware has started it while it is still on battery. */
+function shutDownAgainIfRestarted(editor: OutageEditor, host: HostProgress): void {
+  const { offAt } = host
+  const { state, policy, outage, now } = editor
+  if (offAt === undefined || computeHostBattery(state, policy, outage, host.hostPlan, now) === undefined) return
+  // If the UPS is not responding and a host boots, mains power has probably returned.
+  if (!isBatteryReported(editor, host)) return
+  const repliedAt = lastReplyAt(editor.state, host.host)
+  if (repliedAt === undefined || elapsedMs(offAt, repliedAt) < LATE_REPLY_MARGIN_MS) return
+  // A host that was starting when mains failed again keeps running until its stage begins.
+  const isDue = host.stage < 0 || outage.stages[host.stage]?.begunAt !== undefined
+  const step = isDue ? 'preparing' : 'running'
+  editor.setHost(host.host, { step, since: editor.now, offAt: undefined, shutdownAt: undefined })
+  if (isDue && host.stage >= 0) editor.setStage(host.stage, { finishedAt: undefined })
+}
+
+function watchOverdueShutdown(editor: OutageEditor, host: HostProgress): void {
+  if (isVerifiedOff(editor.state, host.host, editor.now)) return recordHostOff(editor, host)
+  if (!isShutdownWarranted(editor, host)) return
+  if (hasRepliedSince(editor.state, host.host, host.since)) sendShutdownCommand(editor, host)
+  probeHostNow(editor, host.host)
+}

@@ -1,0 +1,180 @@
+import { allowsConcurrentStart } from '../../guards/power.ts'
+import { isIdle } from '../../queries/plan-progress.ts'
+import type { PowerOperation } from '../../state/features/power.ts'
+import type { HostProgress, PowerOutage } from '../../state/features/ups.ts'
+import { getMeta } from '../../state/initial.ts'
+import { memoizeByCollection, memoizeByIdentity } from '../../state/memoize.ts'
+import type { HostPolicy } from '../../state/policy.ts'
+import type { State } from '../../state/types.ts'
+import { elapsedMs, type Instant } from '../../time.ts'
+import { getUpsLoadPercent } from '../battery/load.ts'
+import type { OutageEditor } from '../outage-editor.ts'
+
+/**
+ * The delay between starting two machines on one UPS. Power supplies draw an inrush current, and disks draw three times
+ * their normal power while spinning up. If the UPS does not report its load, the delay covers a whole power-on
+ * self-test with all fans running.
+ */
+const START_GAP_MS = 15_000
+const UNMETERED_START_GAP_MS = 60_000
+/** A machine's power draw while booting, relative to its draw before the failure. */
+const BOOT_POWER_RATIO = 1.5
+const MAX_UPS_LOAD_PERCENT = 85
+const LOAD_RECHECK_MS = 15_000
+const CYCLE_BUSY_RETRY_MS = 5_000
+/**
+ * The extra delay per earlier attempt, so that hosts with fewer attempts go first. A host that was already tried may
+ * just be booting slowly.
+ */
+const DELAY_PER_ATTEMPT_MS = 5_000
+/** If a node confirms a Wake-on-LAN request within this time, the packet counts as sent at the time of the request. */
+const QUICK_CONFIRMATION_MS = 5_000
+/** A battery whose charge fell this low may have run out between two polls. */
+const EMPTY_BATTERY_PERCENT = 5
+
+/**
+ * Returns how long to wait until the host's UPSes can carry another booting host, or 0 if they can now. The reported
+ * load includes hosts that are already booting. The wait applies to every attempt, because any Wake-on-LAN packet may
+ * be the one that starts the host.
+ */
+export function msUntilUpsesHaveCapacity(edit: OutageEditor, host: HostProgress): number {
+  return Math.max(0, ...host.hostPlan.units.map((unit) => msUntilUpsHasCapacity(edit, host, unit)))
+}
+
+function msUntilUpsHasCapacity(edit: OutageEditor, host: HostProgress, unit: string): number {
+  const { fed = 1, started = [] } = hostStartsByUps(edit.outage.hosts).get(unit) ?? {}
+  const others = started.filter((other) => other.host !== host.host)
+  const load = getUpsLoadPercent(edit.state, edit.policy, unit, edit.now)
+  // A power cycle starts the host only after the outlet's off time has passed.
+  const pauseMs = host.hostPlan.startBy[host.startMethodIndex ?? 0] === 'outlet' ? edit.policy.outletHoldMs : 0
+  const gapMs = Math.max(...others.map((other) => remainingGapMs(edit, other, load))) - pauseMs
+  const waitMs = gapMs + host.attempt.attempts * DELAY_PER_ATTEMPT_MS
+  if (waitMs > 0) return waitMs
+  if (load === undefined) return 0
+  // The UPS powered all of these hosts before the failure, so a host may always start if no other host is booting.
+  const isAnyBooting = others.some(hasStartAttempt)
+  const expectedLoadPercent = host.takesPercent ?? MAX_UPS_LOAD_PERCENT / fed
+  return isAnyBooting && load + BOOT_POWER_RATIO * expectedLoadPercent > MAX_UPS_LOAD_PERCENT ? LOAD_RECHECK_MS : 0
+}
+
+type UpsHostStarts = { readonly fed: number; readonly started: readonly HostProgress[] }
+
+/**
+ * Returns, for each UPS, the number of hosts that it powers and the recently started hosts that delay the next start.
+ * Among the hosts that are already up, only the most recently started one is included.
+ */
+const hostStartsByUps = memoizeByIdentity((hosts: PowerOutage['hosts']): ReadonlyMap<string, UpsHostStarts> => {
+  const found = new Map<string, { fed: number; started: HostProgress[]; up?: HostProgress }>()
+  for (const host of Object.values(hosts)) {
+    for (const unit of host.hostPlan.units) {
+      const starts = found.get(unit) ?? { fed: 0, started: [] }
+      found.set(unit, starts)
+      starts.fed += 1
+      if (!isIdle(host)) {
+        if (hasStartAttempt(host) || host.switchedOnAt !== undefined) starts.started.push(host)
+      } else if (wasStartedLater(host, starts.up)) starts.up = host
+    }
+  }
+  return new Map(
+    [...found].map(([unit, { fed, started, up }]) => [
+      unit,
+      { fed, started: up === undefined ? started : [...started, up] },
+    ]),
+  )
+})
+
+function wasStartedLater({ switchedOnAt }: HostProgress, other: HostProgress | undefined): boolean {
+  if (switchedOnAt === undefined) return false
+  return other?.switchedOnAt === undefined || elapsedMs(other.switchedOnAt, switchedOnAt) > 0
+}
+
+/**
+ * Returns how long the next start must still wait after this host's start, or a negative value if the delay has passed.
+ * A host that is up has finished its POST, so it needs only the short delay.
+ */
+function remainingGapMs(edit: OutageEditor, host: HostProgress, load: number | undefined): number {
+  const at = switchedOnAt(edit, host)
+  if (at === undefined) return Number.NEGATIVE_INFINITY
+  return (load === undefined && !isIdle(host) ? UNMETERED_START_GAP_MS : START_GAP_MS) - elapsedMs(at, edit.now)
+}
+
+/**
+ * Returns the latest time at which the plan may have switched the host on. For a start that is in progress, it returns
+ * the current time.
+ */
+function switchedOnAt({ state, now }: OutageEditor, host: HostProgress): Instant | undefined {
+  const cycle = findHostPowerCycle(state, host.host)
+  const poweredAt = cycle === undefined ? undefined : lastPowerOnSentAt(cycle)
+  if (poweredAt !== undefined) return poweredAt
+  if (!hasStartAttempt(host)) return host.switchedOnAt
+  if (cycle !== undefined) return now
+  return host.attempt.actionId === undefined ? host.switchedOnAt : wakePacketSentAt(host, now)
+}
+
+function hasStartAttempt({ step, attempt }: HostProgress): boolean {
+  return step === 'starting' && attempt.attempts > 0
+}
+
+export function findHostPowerCycle({ operations }: State, host: string): PowerOperation | undefined {
+  return powerCyclesByHost(operations).get(host)
+}
+
+const powerCyclesByHost = memoizeByCollection(
+  (operations: State['operations']): ReadonlyMap<string, PowerOperation> =>
+    new Map(
+      Object.values(operations).flatMap((operation) =>
+        operation.kind === 'cycle' ? [[operation.target, operation]] : [],
+      ),
+    ),
+)
+
+/** Returns when a cycle last turned an outlet on, or undefined if it has not yet. */
+export function lastPowerOnSentAt({ outlets }: PowerOperation): Instant | undefined {
+  return outlets.map(({ onSentAt }) => onSentAt).findLast((at) => at !== undefined)
+}
+
+/**
+ * Returns when the last Wake-on-LAN packet was sent. The watchdog sends its own packets at once, but a node may send
+ * one at any time before it confirms the request.
+ */
+export function wakePacketSentAt({ hostPlan, attempt }: HostProgress, now: Instant): Instant {
+  const { askedAt = now } = attempt
+  return hostPlan.mac !== undefined || elapsedMs(askedAt, now) <= QUICK_CONFIRMATION_MS ? askedAt : now
+}
+
+/**
+ * Returns how long until a host's outlet may be power-cycled, or 0 if it may be cycled now. Cycles run one at a time,
+ * so that a wrongly configured outlet is noticed. A cycle cannot harm a host that is already off, so such a host only
+ * waits until the previous host has power again.
+ */
+export function msUntilOutletMayCycle(
+  { state, now }: OutageEditor,
+  host: HostProgress,
+  policy: HostPolicy | undefined,
+): number {
+  const isOff = host.offAt !== undefined
+  const refs = policy?.levels.flat() ?? []
+  const cycles = Object.values(state.operations).filter(({ kind }) => kind === 'cycle')
+  const isBusy = cycles.some((operation) => !isOff || !allowsConcurrentStart(operation, refs))
+  const isPlanned = Object.values(state.requests).some(
+    ({ id, purpose, goal }) =>
+      purpose === 'ups' && goal === 'cycle' && !cycles.some(({ request }) => request.id === id),
+  )
+  const lastCycleEndedAt = getMeta(state).lastCycleEndedAt
+  const spacingMs =
+    isOff || lastCycleEndedAt === undefined ? 0 : state.policy.cycleSpacingMs - elapsedMs(lastCycleEndedAt, now)
+  return isBusy || isPlanned ? Math.max(CYCLE_BUSY_RETRY_MS, spacingMs) : Math.max(0, spacingMs)
+}
+
+/** Reports whether the host has had power ever since its shutdown, in which case its firmware will not start it. */
+export function hadUninterruptedPower({ state, outage }: OutageEditor, { offAt, hostPlan }: HostProgress): boolean {
+  const keptSupplyingPower = (name: string): boolean => {
+    const usage = outage.units[name]
+    const row = state.upsUnits[name]
+    if (row === undefined || row.fsd !== 'none') return false
+    return usage === undefined
+      ? row.supply === 'mains'
+      : !usage.unseen && (usage.lowestChargePercent ?? 100) > EMPTY_BATTERY_PERCENT
+  }
+  return offAt !== undefined && hostPlan.units.length > 0 && hostPlan.units.every(keptSupplyingPower)
+}

@@ -1,0 +1,331 @@
+import { INITIAL_ATTEMPT, isInFlight, mayRetry, sendPlanAction } from '../../actions/attempt.ts'
+import { asClause, formatDurationText } from '../../format.ts'
+import { createRequest, endRequest } from '../../power/requests.ts'
+import { isShutdownOver } from '../../queries/plan-progress.ts'
+import { findUpsUnitPolicy, getPowerSource, hasFreshStatus } from '../../queries/supply.ts'
+import type { PowerRequest } from '../../state/features/power.ts'
+import type { HostProgress } from '../../state/features/ups.ts'
+import type { HostPolicy } from '../../state/policy.ts'
+import type { State } from '../../state/types.ts'
+import type { UpsHostPolicy } from '../../state/ups-policy.ts'
+import { addMs, elapsedMs, type Instant } from '../../time.ts'
+import type { OutageEditor } from '../outage-editor.ts'
+import { bootDurationKey, measuredMs, recordDuration } from '../timing/measured-durations.ts'
+import {
+  findHostPowerCycle,
+  hadUninterruptedPower,
+  lastPowerOnSentAt,
+  msUntilOutletMayCycle,
+  msUntilUpsesHaveCapacity,
+} from './start-pacing.ts'
+import { drawsOnlyStandby, hasRepliedSince, isVerifiedOff, probeHostNow } from './verify-off.ts'
+
+const WAKE_ACTION_TIMEOUT_MS = 20_000
+/** The interval at which a Wake-on-LAN packet is resent. */
+const WAKE_RETRY_MS = 60_000
+const MAX_WAKE_ATTEMPTS = 5
+
+/** If a host still draws only standby power after this time, it has not received the Wake-on-LAN packets. */
+const WAKE_TIMEOUT_MS = 2 * 60_000
+const UPS_RECHECK_MS = 5_000
+const WRITE_INTERVAL_MS = 15_000
+const CYCLE_RETRY_MS = 30_000
+const MAX_START_BACKOFF_MS = 30 * 60_000
+/** A reply this long after a host went off cannot be a delayed packet from its shutdown. */
+const LATE_REPLY_MARGIN_MS = 5_000
+
+/**
+ * Starts the hosts in reverse order of their stages. Each stage waits for the previous one, up to a deadline. Hosts of
+ * one stage boot in parallel if their UPS can carry the load.
+ */
+export function restartHosts(editor: OutageEditor): void {
+  const stageIndexes = [...new Set(editor.hosts().map(({ stage }) => stage))].sort((a, b) => b - a)
+  for (const stageIndex of stageIndexes) {
+    const stageHosts = editor.hosts().filter(({ stage }) => stage === stageIndex)
+    // Hosts with fewer start attempts go first, because a host that was already tried may just be booting slowly.
+    stageHosts.sort((a, b) => a.attempt.attempts - b.attempt.attempts)
+    for (const { host } of stageHosts) stepHost(editor, host)
+    const pendingHosts = editor
+      .hosts()
+      .filter((host) => host.stage === stageIndex && (host.step === 'starting' || isShutdownOver(host)))
+    if (pendingHosts.some((host) => !hasStartTimedOut(editor, host))) return
+  }
+}
+
+/**
+ * Reports whether to stop waiting for a host, because every start method has timed out or it has delayed the others for
+ * too long.
+ */
+export function hasStartTimedOut(
+  editor: OutageEditor,
+  { startBegunAt, host, hostPlan, startMethodIndex, rounds }: HostProgress,
+): boolean {
+  if (startBegunAt !== undefined && ((rounds ?? 0) > 0 || hostPlan.startBy[startMethodIndex ?? 0] === undefined))
+    return true
+  const from = startBegunAt ?? editor.outage.returningAt ?? editor.now
+  const remainingMs = editor.policy.firmwareWaitMs + 2 * bootTimeoutMs(editor, host) - elapsedMs(from, editor.now)
+  if (remainingMs > 0) editor.draft.scheduleWakeIn(remainingMs)
+  return remainingMs <= 0
+}
+
+/** Returns how long a host may take to boot before the next start method is tried. */
+function bootTimeoutMs(editor: OutageEditor, host: string): number {
+  return Math.max(editor.policy.bootPatienceMs, 2 * (measuredMs(editor.state, bootDurationKey(host)) ?? 0))
+}
+
+function stepHost(editor: OutageEditor, name: string): void {
+  const host = editor.outage.hosts[name]
+  if (host === undefined) return
+  if (isShutdownOver(host)) return beginHostStart(editor, host)
+  if (host.step === 'starting') return continueHostStart(editor, host)
+  if (host.step === 'on' && editor.state.hostsNow[name]?.verdict === 'down') beginHostStart(editor, host)
+}
+
+function beginHostStart(editor: OutageEditor, host: HostProgress): void {
+  // The firmware or a person has already started the host.
+  if (host.step !== 'on' && isHostBackOnline(editor, host)) return recordHostBackOnline(editor, host)
+  if (!mayStart(editor, host.hostPlan)) return
+  editor.setHost(host.host, {
+    step: 'starting',
+    since: editor.now,
+    startBegunAt: host.startBegunAt ?? editor.now,
+    startMethodIndex: 0,
+    startMethodSince: editor.now,
+    rounds: 0,
+    attempt: INITIAL_ATTEMPT,
+  })
+  editor.report('power-node-starting', `Starting ${host.host}.`, { host: host.host, severity: 'info' })
+  const updatedHost = editor.outage.hosts[host.host]
+  if (updatedHost !== undefined) continueHostStart(editor, updatedHost)
+}
+
+/**
+ * Reports whether a host's UPSes are ready for it to start, so that a second power failure would not take it down at
+ * once.
+ */
+export function mayStart({ state, policy, now }: OutageEditor, { units, onBatteryWhen }: UpsHostPolicy): boolean {
+  const isUpsReady = (name: string): boolean => {
+    const unit = findUpsUnitPolicy(policy, name)
+    if (unit === undefined) return true
+    // The charge of an unreachable UPS is not checked, because its upsd may run on the host that has to be started.
+    const charge = hasFreshStatus(state, unit, now) ? state.upsNow[name]?.heard?.chargePercent : undefined
+    return (
+      getPowerSource(state, unit, now) !== 'battery' && (charge === undefined || charge >= policy.returnChargePercent)
+    )
+  }
+  return units.length === 0 || (onBatteryWhen === 'all' ? units.some(isUpsReady) : units.every(isUpsReady))
+}
+
+function continueHostStart(editor: OutageEditor, host: HostProgress): void {
+  if (isHostBackOnline(editor, host)) return recordHostBackOnline(editor, host)
+  probeHostNow(editor, host.host)
+  const current = editor.outage.hosts[host.host] ?? host
+  const methods = current.hostPlan.startBy
+  const method = methods[current.startMethodIndex ?? 0]
+  if (method === undefined) return backOffAfterFailedStart(editor, current)
+  const startMethodSince = current.startMethodSince ?? editor.now
+  const limitMs = startMethodTimeoutMs(editor, current, method)
+  const remainingMs = limitMs - elapsedMs(startMethodSince, editor.now)
+  if (remainingMs <= 0) {
+    // A Wake-on-LAN action that is in flight finishes first.
+    if (!isInFlight(editor.draft, current.attempt)) tryNextStartMethod(editor, current)
+    return
+  }
+  editor.draft.scheduleWakeIn(remainingMs)
+  if (method === 'wake') wakeHost(editor, current)
+  else if (method === 'outlet') powerCycleToStart(editor, current, startMethodSince)
+}
+
+function startMethodTimeoutMs(
+  editor: OutageEditor,
+  current: HostProgress,
+  method: UpsHostPolicy['startBy'][number],
+): number {
+  const { host } = current
+  if (method === 'firmware') return firmwareStartTimeoutMs(editor, current)
+  if (method === 'wake' && drawsOnlyStandby(editor.state, host, editor.now)) return WAKE_TIMEOUT_MS
+  return bootTimeoutMs(editor, host)
+}
+
+/**
+ * Returns how long to wait for the firmware to start a host. The wait is 0 if the host never lost power. It is a full
+ * boot time if the next start method would cut power and no meter can show whether the host is booting.
+ */
+function firmwareStartTimeoutMs(editor: OutageEditor, host: HostProgress): number {
+  if (hadUninterruptedPower(editor, host)) return 0
+  const { firmwareWaitMs, bootPatienceMs } = editor.policy
+  const nextMethod = host.hostPlan.startBy[(host.startMethodIndex ?? 0) + 1]
+  const isSeenOff =
+    nextMethod !== 'outlet' || host.offAt === undefined || drawsOnlyStandby(editor.state, host.host, editor.now)
+  if (nextMethod !== undefined && isSeenOff) return firmwareWaitMs
+  const measuredBootMs = measuredMs(editor.state, bootDurationKey(host.host))
+  return Math.max(firmwareWaitMs, measuredBootMs === undefined ? bootPatienceMs : 2 * measuredBootMs)
+}
+
+/**
+ * Reports whether a host is up again. A host that was never confirmed off may just be shutting down slowly, so only a
+ * reply after its shutdown deadline counts.
+ */
+function isHostBackOnline(editor: OutageEditor, host: HostProgress): boolean {
+  const verdict = editor.state.hostsNow[host.host]?.verdict
+  const from =
+    host.offAt ?? (host.shutdownAt === undefined ? undefined : addMs(host.shutdownAt, editor.policy.nodeDeadlineMs))
+  if (from === undefined) return verdict === 'up'
+  return verdict === 'up' && hasRepliedSince(editor.state, host.host, addMs(from, LATE_REPLY_MARGIN_MS))
+}
+
+function recordHostBackOnline(editor: OutageEditor, host: HostProgress): void {
+  endUpsCycleRequests(editor, host.host)
+  const method = host.hostPlan.startBy[host.startMethodIndex ?? 0]
+  if (host.startMethodSince !== undefined && (method === 'wake' || method === 'outlet')) {
+    recordDuration(editor.draft, bootDurationKey(host.host), elapsedMs(host.startMethodSince, editor.now))
+  }
+  editor.setHost(host.host, { step: 'on', since: editor.now, onAt: editor.now, attempt: INITIAL_ATTEMPT })
+  editor.report('power-node-back', `${host.host} is back online.`, { host: host.host })
+}
+
+function tryNextStartMethod(editor: OutageEditor, host: HostProgress): void {
+  endUpsCycleRequests(editor, host.host)
+  editor.setHost(host.host, {
+    startMethodIndex: (host.startMethodIndex ?? 0) + 1,
+    startMethodSince: editor.now,
+    attempt: INITIAL_ATTEMPT,
+  })
+  editor.draft.scheduleWakeIn(0)
+}
+
+/** Reports that all start methods have failed, and retries them after a backoff, indefinitely. */
+function backOffAfterFailedStart(editor: OutageEditor, host: HostProgress): void {
+  const rounds = host.rounds ?? 0
+  if (host.lateReported !== true) {
+    editor.setHost(host.host, { lateReported: true })
+    const durationSuffix =
+      host.startBegunAt === undefined ? '' : ` after ${formatDurationText(elapsedMs(host.startBegunAt, editor.now))}`
+    const reason =
+      host.hostPlan.startBy.length === 0 ? 'no start method is configured' : 'all start methods have been tried'
+    const errorSuffix = host.attempt.lastError === undefined ? '' : ` (${asClause(host.attempt.lastError)})`
+    editor.report(
+      'power-node-not-back',
+      `${host.host} has not come back${durationSuffix}: ${reason}${errorSuffix}. Start it manually.`,
+      {
+        host: host.host,
+      },
+    )
+  }
+  const waitMs = Math.min(MAX_START_BACKOFF_MS, 60_000 * 2 ** Math.min(rounds, 5))
+  const remainingMs = waitMs - elapsedMs(host.startMethodSince ?? editor.now, editor.now)
+  if (remainingMs > 0 || host.hostPlan.startBy.length === 0)
+    return editor.draft.scheduleWakeIn(Math.max(60_000, remainingMs))
+  editor.setHost(host.host, {
+    startMethodIndex: 0,
+    startMethodSince: editor.now,
+    rounds: rounds + 1,
+    attempt: INITIAL_ATTEMPT,
+  })
+  editor.draft.scheduleWakeIn(0)
+}
+
+function wakeHost(editor: OutageEditor, host: HostProgress): void {
+  if (host.attempt.attempts >= MAX_WAKE_ATTEMPTS || !mayRetry(editor.draft, host.attempt)) return
+  const waitMs = msUntilHostMayStart(editor, host)
+  if (waitMs > 0)
+    return mayHaveBeenWoken(editor, host) ? editor.draft.scheduleWakeIn(waitMs) : waitForTurn(editor, host, waitMs)
+  const { cluster, node, hostPlan } = host
+  const action = {
+    do: 'wake',
+    cluster,
+    node,
+    host: host.host,
+    mac: hostPlan.mac,
+  } as const
+  const attempt = sendPlanAction(editor.draft, host.attempt, action, WAKE_ACTION_TIMEOUT_MS)
+  editor.draft.scheduleWakeIn(WAKE_RETRY_MS)
+  editor.setHost(host.host, { attempt, ...(mayHaveBeenWoken(editor, host) ? {} : { startMethodSince: editor.now }) })
+}
+
+/**
+ * Reports whether a Wake-on-LAN packet may have started the host. If there is no further start method, a host that is
+ * still in standby gets a second packet.
+ */
+function mayHaveBeenWoken(
+  { state, now }: OutageEditor,
+  { host, attempt, hostPlan, startMethodIndex }: HostProgress,
+): boolean {
+  if (attempt.attempts === 0) return false
+  return (
+    attempt.attempts > 1 ||
+    hostPlan.startBy[(startMethodIndex ?? 0) + 1] !== undefined ||
+    !drawsOnlyStandby(state, host, now)
+  )
+}
+
+/**
+ * Power-cycles a host to start it, but only if the host is certainly not running, so that a slow boot is not
+ * interrupted. This happens once per attempt and one host at a time. A cycle that was cancelled before cutting power is
+ * requested again.
+ */
+function powerCycleToStart(editor: OutageEditor, host: HostProgress, startMethodSince: Instant): void {
+  const { state, now, policy } = editor
+  recordPowerOnTime(editor, host)
+  const config = findHostPolicy(state, host.host)
+  const graceEndsAt = state.hosts[host.host]?.bootGraceUntil
+  const wasCycled = graceEndsAt !== undefined && elapsedMs(startMethodSince, graceEndsAt) > (config?.bootGraceMs ?? 0)
+  if (wasCycled || listUpsCycleRequests(editor, host.host).length > 0 || !mayRetry(editor.draft, host.attempt)) return
+  const waitMs = Math.max(msUntilOutletMayCycle(editor, host, config), msUntilHostMayStart(editor, host))
+  if (waitMs > 0) return waitForTurn(editor, host, waitMs)
+  // A host that is down but was never verified off is hung, so its power draw does not matter.
+  const isDead = host.offAt === undefined && state.hostsNow[host.host]?.verdict === 'down'
+  if (!isDead && !isVerifiedOff(state, host.host, now)) return
+  createRequest(editor.draft, {
+    target: host.host,
+    purpose: 'ups',
+    by: 'ups',
+    reason: 'starting it after a power failure',
+    goal: 'cycle',
+    blocks: [],
+    until: { at: addMs(now, bootTimeoutMs(editor, host.host)) },
+    holdMs: policy.outletHoldMs,
+  })
+  editor.setHost(host.host, {
+    attempt: { attempts: host.attempt.attempts + 1, nextAt: addMs(now, CYCLE_RETRY_MS) },
+    startMethodSince: now,
+    switchedOnAt: now,
+  })
+}
+
+/** Records when the cycle turned the outlet on, so that other starts are staggered even after the cycle ends. */
+function recordPowerOnTime(editor: OutageEditor, { host, switchedOnAt }: HostProgress): void {
+  const cycle = findHostPowerCycle(editor.state, host)
+  const at = cycle === undefined ? undefined : lastPowerOnSentAt(cycle)
+  if (at !== undefined && at !== switchedOnAt) editor.setHost(host, { switchedOnAt: at })
+}
+
+/** Returns the time until the host may be switched on. The UPS is rechecked, because mains may have failed again. */
+function msUntilHostMayStart(editor: OutageEditor, host: HostProgress): number {
+  return mayStart(editor, host.hostPlan) ? msUntilUpsesHaveCapacity(editor, host) : UPS_RECHECK_MS
+}
+
+/**
+ * Restarts a host's boot timeout while it waits for its turn. The write is rate-limited, because many hosts may be
+ * waiting.
+ */
+function waitForTurn(editor: OutageEditor, { host, startMethodSince }: HostProgress, waitMs: number): void {
+  const wasRecentlyWritten =
+    startMethodSince !== undefined && elapsedMs(startMethodSince, editor.now) < WRITE_INTERVAL_MS
+  if (!wasRecentlyWritten) editor.setHost(host, { startMethodSince: editor.now })
+  editor.draft.scheduleWakeIn(waitMs)
+}
+
+function findHostPolicy(state: State, host: string): HostPolicy | undefined {
+  return state.policy.hosts.find(({ name }) => name === host)
+}
+
+function listUpsCycleRequests({ state }: OutageEditor, host: string): readonly PowerRequest[] {
+  return Object.values(state.requests).filter(
+    ({ target, purpose, goal }) => target === host && purpose === 'ups' && goal === 'cycle',
+  )
+}
+
+export function endUpsCycleRequests(editor: OutageEditor, host: string): void {
+  for (const { id } of listUpsCycleRequests(editor, host)) endRequest(editor.draft, id)
+}

@@ -1,0 +1,168 @@
+import { activePowerOutage } from '../../queries/supply.ts'
+import { type DeviceRef, outletKey, type TimedOutletReading } from '../../state/features/power.ts'
+import { getClusterFeeds, getRoundState } from '../../state/initial.ts'
+import type { HostPolicy } from '../../state/policy.ts'
+import type { ClusterPeerStatus, State } from '../../state/types.ts'
+import { addMs, elapsedMs, type Instant } from '../../time.ts'
+import type { OutageEditor } from '../outage-editor.ts'
+
+/**
+ * A host counts as off only after it has been unresponsive for this long, because its network stack drops packets
+ * during shutdown.
+ */
+const MIN_UNRESPONSIVE_MS = 15_000
+/** The maximum age of the data that proves a host to be off. */
+const MAX_EVIDENCE_AGE_MS = 45_000
+/** The maximum wait for a meter reading taken after the host's last reply. */
+const METER_WAIT_MS = 90_000
+
+const PROBE_INTERVAL_MS = 5_000
+
+/** Returns when the host last replied to a probe or an uptime query, as far as this process knows. */
+export function lastReplyAt(state: State, host: string): Instant | undefined {
+  const probeReplyAt = state.hostsNow[host]?.lastLifeAt
+  const readAt = getBootTime(state, host)?.readAt
+  if (probeReplyAt === undefined || readAt === undefined) return probeReplyAt ?? readAt
+  return elapsedMs(probeReplyAt, readAt) > 0 ? readAt : probeReplyAt
+}
+
+/** Returns when the host booted according to its own uptime, and when that was read. */
+export function getBootTime(state: State, host: string): NonNullable<ClusterPeerStatus['boots']>[string] | undefined {
+  return findPeersView(state, host)?.boots?.[host]
+}
+
+function findPeersView(state: State, host: string): ClusterPeerStatus | undefined {
+  const policy = state.policy.hosts.find(({ name }) => name === host)
+  return policy === undefined ? undefined : getClusterFeeds(state).peers[policy.cluster]
+}
+
+/** Reports whether the host has replied after `since`. */
+export function hasRepliedSince(state: State, host: string, since: Instant): boolean {
+  const repliedAt = lastReplyAt(state, host)
+  return repliedAt !== undefined && elapsedMs(since, repliedAt) > 0
+}
+
+/**
+ * Reports whether a host is certainly off: no probe has had a reply for long enough while the watchdog's network is
+ * healthy, and neither its meters nor its cluster contradict that. Missing replies alone could also mean a hang, a
+ * network problem or a reboot.
+ */
+export function isVerifiedOff(state: State, host: string, now: Instant): boolean {
+  const policy = state.policy.hosts.find(({ name }) => name === host)
+  if (policy === undefined) return true
+  const refs = listPrimaryOutlets(policy)
+  const readings = listOutletReadings(state, refs)
+  const allOutletsOff = readings.length === refs.length && readings.every(({ state: outlet }) => outlet === 'off')
+  if (refs.length > 0 && allOutletsOff) return true
+  if (isStillClusterMember(state, host, now) || isRebooting(state, host, now)) return false
+  if (awaitsFirstReading(state, host, refs, now)) return false
+  const probes = policy.channels.filter(({ proves }) => proves !== 'none')
+  const powerDraw = classifyPowerDraw(state, policy.name, readings, now)
+  if (probes.length === 0) return powerDraw === 'idle'
+  return isNotResponding(state, policy, probes, now) && powerDraw !== 'draws' && powerDraw !== 'wait'
+}
+
+/**
+ * Reports whether this process has just started and has not read the host's outlets yet. The power readings may show
+ * that the host is hung, whereas the probes cannot distinguish a hung host from one that is off.
+ */
+function awaitsFirstReading(state: State, host: string, refs: readonly DeviceRef[], now: Instant): boolean {
+  if (lastReplyAt(state, host) !== undefined || elapsedMs(getRoundState(state).startedAt, now) >= METER_WAIT_MS)
+    return false
+  return refs.some(({ device }) => state.devicesNow[device]?.reachable === undefined)
+}
+
+/**
+ * Reports whether the quorate cluster still lists the host well after its last reply, which means that only the
+ * watchdog cannot reach it.
+ */
+function isStillClusterMember(state: State, host: string, now: Instant): boolean {
+  const view = findPeersView(state, host)
+  if (view?.quorate !== true || !view.members.includes(host) || elapsedMs(view.at, now) > MAX_EVIDENCE_AGE_MS)
+    return false
+  const repliedAt = lastReplyAt(state, host)
+  return repliedAt === undefined || elapsedMs(repliedAt, view.at) >= MIN_UNRESPONSIVE_MS
+}
+
+/** Reports whether the host began to reboot before its shutdown command, in which case it will come back. */
+function isRebooting(state: State, host: string, now: Instant): boolean {
+  const stop = findPeersView(state, host)?.cleanStops[host]
+  if (stop?.kind !== 'rebooting' || elapsedMs(stop.at, now) > (state.policy.ups?.bootPatienceMs ?? 0)) return false
+  const orderedAt = activePowerOutage(state)?.hosts[host]?.shutdownAt
+  return orderedAt === undefined || elapsedMs(stop.at, orderedAt) > 0
+}
+
+/** Reports whether the host's meters show only standby power. Returns false if it has no meter. */
+export function drawsOnlyStandby(state: State, host: string, now: Instant): boolean {
+  const policy = state.policy.hosts.find(({ name }) => name === host)
+  return (
+    policy !== undefined &&
+    classifyPowerDraw(state, host, listOutletReadings(state, listPrimaryOutlets(policy)), now) === 'idle'
+  )
+}
+
+function isNotResponding(state: State, policy: HostPolicy, probes: HostPolicy['channels'], now: Instant): boolean {
+  // Missing replies prove nothing while the watchdog's own network is down.
+  if (getRoundState(state).referencesAnswer === false) return false
+  const hostStatus = state.hostsNow[policy.name]
+  if (hostStatus === undefined) return false
+  const repliedAt = lastReplyAt(state, policy.name)
+  return probes.every(({ name }) => {
+    const latest = hostStatus.latest[name]
+    if (latest === undefined || latest.says !== 'silence' || elapsedMs(latest.sentAt, now) > MAX_EVIDENCE_AGE_MS)
+      return false
+    return repliedAt === undefined || elapsedMs(repliedAt, latest.sentAt) >= MIN_UNRESPONSIVE_MS
+  })
+}
+
+type PowerDraw = 'idle' | 'draws' | 'wait' | 'unknown'
+
+/** Classifies the host's power draw since its last reply. Returns `wait` if a newer reading is still expected. */
+function classifyPowerDraw(
+  state: State,
+  host: string,
+  readings: readonly TimedOutletReading[],
+  now: Instant,
+): PowerDraw {
+  const metered = readings.filter(({ watts }) => watts !== undefined)
+  if (metered.length === 0 || state.policy.standbyWatts === 0) return 'unknown'
+  const repliedAt = lastReplyAt(state, host)
+  const fresh = metered.filter(({ at }) => repliedAt === undefined || elapsedMs(repliedAt, at) > MIN_UNRESPONSIVE_MS)
+  if (fresh.length < metered.length) {
+    return repliedAt !== undefined && elapsedMs(repliedAt, now) < METER_WAIT_MS ? 'wait' : 'unknown'
+  }
+  const sum = fresh.reduce((total, { watts, state: outlet }) => total + (outlet === 'off' ? 0 : (watts ?? 0)), 0)
+  return sum <= state.policy.standbyWatts ? 'idle' : 'draws'
+}
+
+function listOutletReadings(state: State, refs: readonly DeviceRef[]): readonly TimedOutletReading[] {
+  const readings: TimedOutletReading[] = []
+  for (const ref of refs) {
+    const device = state.devicesNow[ref.device]
+    const reading = device?.reachable === true ? device.readings[ref.outlet] : undefined
+    if (reading !== undefined) readings.push(reading)
+  }
+  return readings
+}
+
+/** Returns the host's primary outlets. Its fallback devices only switch the same power by other means. */
+function listPrimaryOutlets(policy: HostPolicy): readonly DeviceRef[] {
+  const seenKeys = new Set<string>()
+  return (policy.levels[0] ?? []).filter((ref) => {
+    const key = outletKey(ref)
+    if (seenKeys.has(key)) return false
+    seenKeys.add(key)
+    return true
+  })
+}
+
+/** Probes the host outside the regular rounds, so that detecting a shutdown does not take three rounds. */
+export function probeHostNow(edit: OutageEditor, name: string): void {
+  const host = edit.outage.hosts[name]
+  if (host === undefined) return
+  const next = host.lookedAt === undefined ? edit.now : addMs(host.lookedAt, PROBE_INTERVAL_MS)
+  if (!edit.draft.hasReached(next) && host.lookedAt?.bootId === edit.now.bootId) return
+  edit.draft.addEffect({ kind: 'probe', hosts: [name] })
+  edit.setHost(name, { lookedAt: edit.now })
+  edit.draft.scheduleWakeIn(PROBE_INTERVAL_MS)
+}

@@ -1,0 +1,238 @@
+import { INITIAL_ATTEMPT, isInFlight, sendPlanAction } from '../actions/attempt.ts'
+import { asClause, formatDurationText, formatList, guestTitle } from '../format.ts'
+import { isShutdownOver } from '../queries/plan-progress.ts'
+import { getMainsConfirmation, isHostOnBattery } from '../queries/supply.ts'
+import type { HostProgress, UpsOutageUsage } from '../state/features/ups.ts'
+import { elapsedMs } from '../time.ts'
+import { dischargingUpses, isUnderForcedShutdown } from './battery/runtime.ts'
+import { startGuests } from './guests/start.ts'
+import { clearCephFlags } from './ha/ceph-flags.ts'
+import { armHa } from './ha/release.ts'
+import { endUpsCycleRequests, hasStartTimedOut, mayStart, restartHosts } from './hosts/start.ts'
+import type { OutageEditor } from './outage-editor.ts'
+import { endOutage } from './report.ts'
+
+/**
+ * After this time, the plan ends. Hosts and guests that are still down are left to automatic recovery and to the
+ * operators, who were notified long before.
+ */
+const MAX_RESTORE_MS = 24 * 3_600_000
+/** After this multiple of the boot timeout, HA is armed and guests are started even if a node is missing. */
+const BOOT_TIMEOUT_MULTIPLE = 3
+
+const REPLICATE_TIMEOUT_MS = 20_000
+const REPLICATION_CATCH_UP_MS = 30 * 60_000
+
+const MAINS_UNCONFIRMED_MESSAGE =
+  'No UPS reports that mains is back, but it must be, because the batteries could not have lasted this long. The machine that runs upsd may be off.'
+
+/** Switches between the shutdown and restart phases as mains fails and returns. */
+export function trackMainsState(edit: OutageEditor): void {
+  if (edit.outage.phase === 'on-battery') return beginRestoreIfMainsStable(edit)
+  if (isOnBatteryAgain(edit)) handleRepeatedMainsFailure(edit)
+}
+
+function isOnBatteryAgain(edit: OutageEditor): boolean {
+  const { policy, state, now } = edit
+  return edit.hosts().some(({ hostPlan }) => {
+    if (isUnderForcedShutdown(state, hostPlan)) return true
+    const rows = dischargingUpses(state, policy, hostPlan, now)
+    return rows.some(({ since, low }) => {
+      const remainingMs = policy.debounceMs - elapsedMs(since, now)
+      if (remainingMs > 0) edit.draft.scheduleWakeIn(remainingMs)
+      return low || remainingMs <= 0
+    })
+  })
+}
+
+function beginRestoreIfMainsStable(edit: OutageEditor): void {
+  const { policy, outage, state, now } = edit
+  // The last known UPS status counts, even from before a restart of the watchdog, so that no host is started until a
+  // UPS reports mains.
+  const isOnBattery = edit
+    .hosts()
+    .some(({ hostPlan }) => isUnderForcedShutdown(state, hostPlan) || isHostOnBattery(state, policy, hostPlan, now))
+  if (isOnBattery) {
+    if (outage.mainsBackAt !== undefined) edit.set({ mainsBackAt: undefined })
+    return
+  }
+  if (outage.mainsBackAt === undefined) {
+    const confirmation = getMainsConfirmation(state, policy, outage, now)
+    if (confirmation === 'awaited') return
+    edit.set({ mainsBackAt: now, urgent: undefined })
+    const waitText = formatDurationText(policy.stableMs)
+    if (confirmation === 'said')
+      edit.report('power-mains-back', `Mains is back. Waiting ${waitText} to be sure that it is stable.`)
+    else
+      edit.report(
+        'power-mains-unsaid',
+        `${MAINS_UNCONFIRMED_MESSAGE} Everything that was shut down will be started in ${waitText}.`,
+      )
+    edit.draft.scheduleWakeIn(policy.stableMs)
+    return
+  }
+  const remainingMs = policy.stableMs - elapsedMs(outage.mainsBackAt, now)
+  if (remainingMs > 0) return edit.draft.scheduleWakeIn(remainingMs)
+  if (edit.hosts().some(({ step }) => step === 'stopping-guests' || step === 'shutting-down')) return
+  beginRestore(edit)
+}
+
+function beginRestore(edit: OutageEditor): void {
+  edit.set({ phase: 'returning', returningAt: edit.now })
+  for (const host of edit.hosts()) {
+    if (host.step === 'preparing') edit.setHost(host.host, { step: 'running', since: edit.now })
+  }
+  const shutDownHosts = edit.hosts().filter(isShutdownOver)
+  const action =
+    shutDownHosts.length === 0
+      ? 'no node had been shut down'
+      : `starting ${formatList(shutDownHosts.map(({ host }) => host))}${shutDownHosts.length === 1 ? '' : ', in reverse order of shutdown'}`
+  const isConfirmed = getMainsConfirmation(edit.state, edit.policy, edit.outage, edit.now) === 'said'
+  const reason = isConfirmed
+    ? `Mains has been back for ${formatDurationText(edit.policy.stableMs)}`
+    : 'Mains is assumed to be back'
+  edit.report('power-returning', `${reason}: ${action}.`)
+}
+
+/** Returns to the shutdown phase. The same power failure continues, so two plans never run at once. */
+function handleRepeatedMainsFailure(edit: OutageEditor): void {
+  edit.report(
+    'power-relapsed',
+    'Mains failed again before everything was back. The power failure plan is starting over for everything that is running.',
+  )
+  edit.set({
+    phase: 'on-battery',
+    mainsBackAt: undefined,
+    returningAt: undefined,
+    relapses: edit.outage.relapses + 1,
+    stages: edit.outage.stages.map(({ name, plan }) => ({ name, plan })),
+    units: resetTimeOnBattery(edit),
+  })
+  for (const host of edit.hosts()) edit.setHost(host.host, hostProgressAfterRepeatedFailure(edit, host))
+  for (const [key, guest] of Object.entries(edit.outage.guests)) {
+    if (guest.step === 'to-start' || guest.step === 'starting') {
+      edit.setGuest(key, { ...guest, step: 'stopped', attempt: INITIAL_ATTEMPT })
+    }
+  }
+}
+
+/**
+ * Restarts the time on battery for the stages. The battery has recharged in the meantime, and its remaining runtime is
+ * checked separately.
+ */
+function resetTimeOnBattery({ outage, state, now }: OutageEditor): Record<string, UpsOutageUsage> {
+  const units: Record<string, UpsOutageUsage> = {}
+  for (const unit of Object.values(outage.units)) {
+    const since = unit.since === undefined ? {} : { since: state.upsUnits[unit.unit]?.since ?? now }
+    units[unit.unit] = { ...unit, ...since, onBatteryMs: 0, earlierMs: (unit.earlierMs ?? 0) + unit.onBatteryMs }
+  }
+  return units
+}
+
+/**
+ * Resets a host's progress after mains power fails again. A host that is up goes through its shutdown stage again, and
+ * a host that was starting counts as off until it replies.
+ */
+function hostProgressAfterRepeatedFailure(edit: OutageEditor, host: HostProgress): Partial<HostProgress> {
+  endUpsCycleRequests(edit, host.host)
+  const resetFields = {
+    since: edit.now,
+    attempt: INITIAL_ATTEMPT,
+    startBegunAt: undefined,
+    startMethodIndex: undefined,
+    startMethodSince: undefined,
+  }
+  if (host.step === 'on')
+    return { ...resetFields, step: 'running', shutdownAt: undefined, offAt: undefined, lateReported: undefined }
+  if (host.step !== 'starting') return {}
+  return { ...resetFields, step: 'off', offAt: host.offAt ?? edit.now, rounds: undefined }
+}
+
+/** Advances the restart: first nodes, then HA and Ceph, then guests and replication, and finally the report. */
+export function stepRestore(edit: OutageEditor): void {
+  if (!edit.outage.dryRun) restartHosts(edit)
+  const since = edit.outage.returningAt ?? edit.now
+  const restoreElapsedMs = elapsedMs(since, edit.now)
+  const isWithinBootTimeout = restoreElapsedMs < BOOT_TIMEOUT_MULTIPLE * edit.policy.bootPatienceMs
+  if (isWithinBootTimeout)
+    edit.draft.scheduleWakeIn(BOOT_TIMEOUT_MULTIPLE * edit.policy.bootPatienceMs - restoreElapsedMs)
+  const missing = edit.hosts().filter(({ step }) => step !== 'on' && step !== 'running')
+  // A host whose start attempts have all timed out no longer delays HA and the other guests.
+  if (isWithinBootTimeout && missing.some((host) => !hasStartTimedOut(edit, host))) return
+  if (missing.length > 0) reportStuck(edit, missing)
+  const clusters = Object.keys(edit.outage.clusters)
+  const areClustersRestored = clusters.map((name) =>
+    [armHa(edit, name), clearCephFlags(edit, name, isWithinBootTimeout)].every(Boolean),
+  )
+  const areGuestsBack = startGuests(edit)
+  const isCaughtUp = catchUpReplication(edit)
+  const isHealthy = areClustersRestored.every(Boolean) && areGuestsBack && isCaughtUp && missing.length === 0
+  if (!isHealthy && !isWithinBootTimeout) reportStuck(edit, missing)
+  if (isHealthy || restoreElapsedMs >= MAX_RESTORE_MS) endOutage(edit)
+}
+
+/**
+ * Runs the replication jobs that have not run since the power failure, one at a time. Returns true once all have run.
+ */
+function catchUpReplication(edit: OutageEditor): boolean {
+  const { outage, now } = edit
+  const since = outage.returningAt ?? now
+  if (elapsedMs(since, now) >= REPLICATION_CATCH_UP_MS) return true
+  let isDone = true
+  for (const cluster of clustersWithShutDownNodes(edit)) {
+    const site = edit.site(cluster)
+    const overdueJobs = site?.replication.filter(({ lastSyncMs }) => lastSyncMs < outage.startedAt.wallMs) ?? []
+    if (overdueJobs.length === 0) continue
+    isDone = false
+    const { replicated, replicationAttempt } = edit.cluster(cluster)
+    const next = overdueJobs.find(({ job }) => !replicated.includes(job))
+    if (next === undefined || site?.trusted !== true || isInFlight(edit.draft, replicationAttempt)) {
+      continue
+    }
+    const work = { do: 'replicate', cluster, node: next.node, job: next.job } as const
+    edit.setCluster(cluster, {
+      replicated: [...replicated, next.job],
+      replicationAttempt: sendPlanAction(edit.draft, INITIAL_ATTEMPT, work, REPLICATE_TIMEOUT_MS),
+    })
+  }
+  if (!isDone) edit.draft.scheduleWakeIn(Math.max(0, REPLICATION_CATCH_UP_MS - elapsedMs(since, now)))
+  return isDone
+}
+
+/** Returns the clusters in which a node was shut down, because only their replication can be behind. */
+function clustersWithShutDownNodes(edit: OutageEditor): readonly string[] {
+  const shutDownHosts = edit.hosts().filter(({ shutdownAt }) => shutdownAt !== undefined)
+  return [...new Set(shutDownHosts.map(({ cluster }) => cluster))]
+}
+
+function reportStuck(edit: OutageEditor, missing: readonly HostProgress[]): void {
+  if (edit.outage.notBackReported === true) return
+  edit.set({ notBackReported: true })
+  const stuck = [
+    ...missing.map((host) => `${host.host} ${isShutdownOver(host) ? describeWait(edit, host) : 'is not responding'}`),
+    ...Object.values(edit.outage.clusters).flatMap(({ cluster, ha, ceph, haAttempt, cephAttempt }) => [
+      ...(ha === 'quiet' || ha === 'arming'
+        ? [`HA in cluster ${cluster} is not armed${errorSuffix(haAttempt.lastError)}`]
+        : []),
+      ...(ceph === 'clear'
+        ? []
+        : [`the Ceph flags in cluster ${cluster} are still set${errorSuffix(cephAttempt.lastError)}`]),
+    ]),
+    ...Object.values(edit.outage.guests)
+      .filter(({ step }) => step !== 'running')
+      .map(({ name, guest, attempt }) => `${guestTitle(name, guest)} is not running${errorSuffix(attempt.lastError)}`),
+  ]
+  edit.report(
+    'power-return-stuck',
+    `The cluster is not fully back: ${stuck.length === 0 ? 'replication has not caught up' : formatList(stuck.slice(0, 8))}. The watchdog will keep trying.`,
+  )
+}
+
+function describeWait(edit: OutageEditor, { hostPlan }: HostProgress): string {
+  if (mayStart(edit, hostPlan)) return 'is waiting for other hosts to start first'
+  return `will not start until UPS ${formatList(hostPlan.units)} is on mains and has ${edit.policy.returnChargePercent} % charge`
+}
+
+function errorSuffix(error: string | undefined): string {
+  return error === undefined ? '' : ` (${asClause(error)})`
+}

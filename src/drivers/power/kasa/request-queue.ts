@@ -1,0 +1,189 @@
+import type { DeviceErrorCode } from '../../../ports/power-device.ts'
+import { BACKOFF_AFTER_TIMEOUT_MS, MAX_TRIES } from './budget.ts'
+import { failed, type JsonObject, type KasaRequest, type ParsedReply, type QueryFailure } from './dialects/dialect.ts'
+import type { KasaRuntime } from './runtime.ts'
+import type { TransportDetector } from './transports/detect.ts'
+import {
+  alwaysSend,
+  type ExchangeFailure,
+  type FailureCause,
+  type SendGuard,
+  type TransportKind,
+  type TransportLabel,
+} from './transports/exchange.ts'
+import { FifoLock } from './transports/fifo-lock.ts'
+import { requestFailure } from './transports/session.ts'
+
+const BACKOFF_AFTER_DISCONNECT_MS = 250
+
+/**
+ * A device that throttles handshakes responds as if the password were wrong, so a failed authentication is retried
+ * after these delays.
+ */
+const AUTH_RETRY_DELAYS_MS = [1000, 2000, 4000]
+const MAX_AUTH_FAILURES = AUTH_RETRY_DELAYS_MS.length + 1
+
+/**
+ * A message to send. For a read-only request, this may be a function that builds the message for the transport in use.
+ */
+type MessageSource = KasaRequest | ((kind: TransportKind) => KasaRequest)
+
+export type QueryResult = { readonly ok: true; readonly value: JsonObject; readonly via: TransportLabel } | QueryFailure
+
+const NO_RESPONSE_CAUSES: readonly FailureCause[] = ['refused', 'timeout', 'disconnected']
+const NON_RETRYABLE_CAUSES: readonly FailureCause[] = ['aborted', 'late', 'denied']
+
+const ERROR_CODE_BY_CAUSE: Record<FailureCause, DeviceErrorCode> = {
+  refused: 'unreachable',
+  unreachable: 'unreachable',
+  disconnected: 'unreachable',
+  timeout: 'timeout',
+  garbage: 'malformed-answer',
+  'session-lost': 'refused',
+  mismatch: 'credentials-refused',
+  denied: 'credentials-refused',
+  foreign: 'protocol-unsupported',
+  unsupported: 'protocol-unsupported',
+  aborted: 'aborted',
+  late: 'timeout',
+}
+
+type DeviceReply = {
+  readonly ok: true
+  readonly answer: Exclude<ParsedReply, { kind: 'busy' }>
+  readonly via: TransportLabel
+}
+
+/** Converts a device's reply to a result. `mayHaveLanded` says whether an earlier attempt may have taken effect. */
+function toQueryResult({ answer, via }: DeviceReply, changes: boolean, mayHaveLanded: boolean): QueryResult {
+  if (answer.kind === 'answer') return { ok: true, value: answer.value, via }
+  if (answer.kind === 'malformed') {
+    return { ...failed('malformed-answer', answer.odd, changes), isProtocolMismatch: answer.isProtocolMismatch }
+  }
+  const { code, errorCode, words } = answer
+  const message = `the device rejected the request with error ${errorCode}${words === '' ? '' : ` (${words})`}`
+  return { ...failed(code, message, mayHaveLanded), errorCode }
+}
+
+/**
+ * Sends messages to one device, one at a time and with retries. Retrying is safe because every message sets a state
+ * rather than toggling it. `mayHaveLanded` records whether any attempt may have changed the device.
+ */
+export class RequestQueue {
+  readonly #detector: TransportDetector
+  readonly #runtime: KasaRuntime
+  readonly #lock = new FifoLock()
+  readonly #wakeDevice: () => void
+
+  /** `wake` is called whenever the device does not respond. */
+  constructor(detector: TransportDetector, runtime: KasaRuntime, wake: () => void) {
+    this.#wakeDevice = wake
+    this.#detector = detector
+    this.#runtime = runtime
+  }
+
+  forget(): void {
+    this.#detector.forget()
+  }
+
+  /** Prepares a session so that the next message can be sent immediately. This is best effort. */
+  async prepareSession(signal: AbortSignal): Promise<void> {
+    const release = await this.#lock.take(signal)
+    if (typeof release === 'string') return
+    await this.#detector.prepareSession(signal).finally(release)
+  }
+
+  /** Sends `message` with at most `maxTries` attempts, and stops as soon as `canSend` returns false. */
+  ask(message: MessageSource, signal: AbortSignal, maxTries = MAX_TRIES, canSend = alwaysSend): Promise<QueryResult> {
+    return this.#withLock(signal, () => this.#sendWithRetries(message, signal, maxTries, canSend))
+  }
+
+  /** Sends `message` without retries, for callers that must identify the device again before each attempt. */
+  sendOnce(message: KasaRequest, signal: AbortSignal, canSend = alwaysSend): Promise<QueryResult> {
+    return this.#withLock(signal, async () => {
+      const result = await this.#exchange(message, signal, canSend)
+      if (result.ok) return toQueryResult(result, message.changes, false)
+      // A single failed authentication does not prove that the credentials are wrong, because the device may be
+      // throttling handshakes.
+      const code = result.cause === 'mismatch' ? 'refused' : ERROR_CODE_BY_CAUSE[result.cause]
+      return { ok: false, code, what: result.what, mayHaveTakenEffect: message.changes && result.sent }
+    })
+  }
+
+  async #exchange(
+    source: MessageSource,
+    signal: AbortSignal,
+    canSend: SendGuard,
+  ): Promise<DeviceReply | ExchangeFailure> {
+    const buildMessage = typeof source === 'function' ? source : () => source
+    const result = await this.#detector.exchange((kind) => buildMessage(kind).text, signal, canSend)
+    if (!result.ok) {
+      if (NO_RESPONSE_CAUSES.includes(result.cause)) this.#wakeDevice()
+      return result
+    }
+    const answer = buildMessage(result.kind).read(result.reply)
+    if (answer.kind !== 'busy') return { ok: true, answer, via: result.via }
+    this.forget()
+    return requestFailure('session-lost', `the device is busy or has closed the session (error ${answer.errorCode})`)
+  }
+
+  async #withLock(signal: AbortSignal, action: () => Promise<QueryResult>): Promise<QueryResult> {
+    const release = await this.#lock.take(signal)
+    if (release === 'aborted')
+      return { ok: false, code: 'aborted', what: 'the call was cancelled', mayHaveTakenEffect: false }
+    if (release === 'crowded') {
+      return {
+        ok: false,
+        code: 'refused',
+        what: 'too many requests are already queued for this device',
+        mayHaveTakenEffect: false,
+      }
+    }
+    try {
+      return await action()
+    } finally {
+      release()
+    }
+  }
+
+  async #sendWithRetries(
+    message: MessageSource,
+    signal: AbortSignal,
+    maxTries: number,
+    canSend: SendGuard,
+  ): Promise<QueryResult> {
+    const changes = typeof message !== 'function' && message.changes
+    const counts = { failures: 0, mismatches: 0 }
+    let mayHaveTakenEffect = false
+    let sessionRenewed = false
+    for (;;) {
+      const result = await this.#exchange(message, signal, canSend)
+      if (result.ok) return toQueryResult(result, changes, mayHaveTakenEffect)
+      mayHaveTakenEffect ||= changes && result.sent
+      const fail = (cause: FailureCause, what: string): QueryFailure => ({
+        ok: false,
+        code: ERROR_CODE_BY_CAUSE[cause],
+        what,
+        mayHaveTakenEffect,
+      })
+      if (NON_RETRYABLE_CAUSES.includes(result.cause)) return fail(result.cause, result.what)
+      // If the session expired since the last request, the first retry does not count as an attempt.
+      if (result.reusedSession === true && result.cause !== 'timeout' && !sessionRenewed) {
+        sessionRenewed = true
+        continue
+      }
+      if (result.cause === 'mismatch') counts.mismatches += 1
+      else counts.failures += 1
+      if (counts.mismatches >= MAX_AUTH_FAILURES)
+        return fail('mismatch', `${counts.mismatches} handshakes failed: ${result.what}`)
+      if (counts.failures >= maxTries) return fail(result.cause, result.what)
+      await this.#runtime.sleep(retryDelayMs(result, counts.mismatches), signal)
+      if (signal.aborted) return fail('aborted', 'the call was cancelled')
+    }
+  }
+}
+
+function retryDelayMs(failure: ExchangeFailure, mismatches: number): number {
+  if (failure.cause === 'mismatch') return AUTH_RETRY_DELAYS_MS[mismatches - 1] ?? 0
+  return failure.cause === 'timeout' ? BACKOFF_AFTER_TIMEOUT_MS : BACKOFF_AFTER_DISCONNECT_MS
+}

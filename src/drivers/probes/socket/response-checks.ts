@@ -1,0 +1,54 @@
+import { isIPv6 } from 'node:net'
+import { z } from 'zod'
+
+/**
+ * The interpretation of the bytes received so far. `ok` means that they are the expected response. A reader returns
+ * undefined if it needs more bytes.
+ */
+export type ResponseCheck = { readonly ok: boolean; readonly detail: string }
+
+/** Formats untrusted bytes as a short, printable quotation for a message. */
+export function quoteBytes(bytes: Buffer): string {
+  const printable = bytes
+    .subarray(0, 40)
+    .toString('latin1')
+    .replace(/[^\x20-\x7e]/g, '.')
+  return `'${printable}${bytes.length > 40 ? '...' : ''}'`
+}
+
+const STATUS_LINE_PATTERN = /^HTTP\/\d(?:\.\d)? (\d{3})(?: |\r?$)/
+const MAX_LINE_BYTES = 1024
+
+/** The schema of the request path. It rejects spaces and control characters, which would change the request. */
+export const requestPathSchema = () =>
+  z
+    .string()
+    .regex(/^\/[\x21-\x7e]*$/, 'the path must start with / and must not contain spaces')
+    .default('/')
+    .describe('The path to request. Any status code counts as a reply, including 401 and 501.')
+
+/** Builds the smallest HTTP/1.1 request that makes a server respond and then close the connection. */
+export function buildHttpRequest(address: string, port: number, requestPath: string): string {
+  const host = isIPv6(address) ? `[${address}]` : address
+  return `GET ${requestPath} HTTP/1.1\r\nHost: ${host}:${port}\r\nUser-Agent: proxmox-watchdog\r\nConnection: close\r\n\r\n`
+}
+
+/**
+ * Accepts a complete status line with any status code and rejects anything that is not HTTP. Returns undefined if the
+ * line is still incomplete.
+ */
+export function readStatusLine(bytes: Buffer): ResponseCheck | undefined {
+  const end = bytes.indexOf(0x0a)
+  if (end === -1 && bytes.length < MAX_LINE_BYTES) {
+    return isHttpPrefix(bytes) ? undefined : { ok: false, detail: `not HTTP: ${quoteBytes(bytes)}` }
+  }
+  const line = bytes.subarray(0, end === -1 ? MAX_LINE_BYTES : end).toString('latin1')
+  const status = STATUS_LINE_PATTERN.exec(line)
+  if (!status || end === -1) return { ok: false, detail: `not HTTP: ${quoteBytes(bytes)}` }
+  return { ok: true, detail: `HTTP ${status[1]}` }
+}
+
+function isHttpPrefix(bytes: Buffer): boolean {
+  const start = bytes.subarray(0, 5).toString('latin1')
+  return 'HTTP/'.startsWith(start)
+}

@@ -1,0 +1,134 @@
+import type { Incident } from '../../core/alert-catalog/types.ts'
+import type { SenderInfo } from '../../core/alerts/delivery/compose.ts'
+import type { AlertPolicy, ChannelPolicy, ReceiverPolicy } from '../../core/alerts/policy.ts'
+import { compileRouting, type Routing } from '../../core/alerts/routing/routing.ts'
+import type { ProblemContext } from '../../core/problems/types.ts'
+import type { AlertStore } from '../../ports/alert-store.ts'
+import type { HeartbeatReceiver, OutgoingHeartbeatStatus } from '../../ports/alerting.ts'
+import type { Clock } from '../../ports/clock.ts'
+import type { Notifier } from '../../ports/notifier.ts'
+import type { RelayPeer } from '../../ports/relay-peer.ts'
+
+/**
+ * The problems and recoveries that the alert pipeline reports about itself, which the core turns into alerts.
+ * `dead-letter` means that a message could not be delivered, and is reported at most once an hour per channel.
+ * `dead-letter-gone` is reported once the channel has no such messages left.
+ */
+export const ALERT_OBSERVATION_CODES = [
+  'channel-failing',
+  'channel-works',
+  'dead-letter',
+  'dead-letter-gone',
+  'uplink-down',
+  'uplink-back',
+  'drill-failed',
+  'drill-passed',
+  'alert-path-mistake',
+] as const
+export type AlertObservation = {
+  readonly code: (typeof ALERT_OBSERVATION_CODES)[number]
+  readonly sentence: string
+  /** The affected channel, if the observation concerns one. */
+  readonly channel?: string
+}
+
+export type DrillSettings = {
+  readonly everyMs: number
+  /**
+   * The local time of day, in minutes since midnight, at which the scheduled delivery test runs. If it is undefined,
+   * the test can run at any time.
+   */
+  readonly atMinute?: number
+}
+
+export type LogLevel = 'info' | 'warn' | 'error'
+
+export type AlertPathDeps = {
+  readonly clock: Clock
+  readonly store: AlertStore
+  readonly policy: AlertPolicy
+  /** One notifier for each channel of the policy, matched by name. */
+  readonly channels: readonly Notifier[]
+  /** Returns the minutes since local midnight, from 0 to 1439. It uses UTC if no zone is given. */
+  readonly minuteOfDay: (wallMs: number, timeZone: string | undefined) => number
+  /** Returns a random number from 0 up to 1. */
+  readonly random: () => number
+  readonly sender: string
+  readonly timeZone?: string
+  /** The client for the other watchdog instance that relays the same alerts. */
+  readonly peer?: RelayPeer
+  readonly heartbeatsIn?: HeartbeatReceiver
+  readonly heartbeatsOut?: () => readonly OutgoingHeartbeatStatus[]
+  readonly drill?: DrillSettings
+  /** Returns false if another instance is currently responsible for the incident's reminders. */
+  readonly shouldRemind?: (incident: Incident) => boolean
+  /** Returns the current state of the site. If this function is not set, alerts are not combined into problems. */
+  readonly site?: () => ProblemContext
+  readonly onObserved: (observation: AlertObservation) => void
+  readonly log: (level: LogLevel, sentence: string) => void
+}
+
+/** The settings that a reload may change. */
+export type ReloadableAlertDeps = Pick<AlertPathDeps, 'policy' | 'channels'> &
+  Partial<Pick<AlertPathDeps, 'sender' | 'timeZone' | 'peer' | 'drill' | 'heartbeatsIn' | 'heartbeatsOut'>>
+
+/** The current alerting configuration, indexed for lookups. */
+export type AlertingSetup = {
+  readonly policy: AlertPolicy
+  readonly routing: Routing
+  readonly senderInfo: SenderInfo
+  readonly relayWaitMs: number
+  readonly shouldRemind: AlertPathDeps['shouldRemind']
+  readonly site: AlertPathDeps['site']
+  /** Reports whether a channel is read by humans. Such channels receive problems instead of individual alerts. */
+  readonly isHumanFacing: (channel: string) => boolean
+  readonly receiver: (name: string) => ReceiverPolicy | undefined
+  readonly channel: (name: string) => ChannelPolicy | undefined
+  readonly notifier: (name: string) => Notifier | undefined
+  /** Reports whether a channel is configured and has a notifier. */
+  readonly isPresent: (channel: string) => boolean
+  readonly loopsBack: (channel: string) => boolean
+  readonly edits: (channel: string) => Notifier['edits']
+  /** Reports whether a channel expires alerts unless they are resent, as Alertmanager does. */
+  readonly requiresResend: (channel: string) => boolean
+  /** Returns the minute of the day in the time zone of the quiet hours. */
+  readonly quietHoursMinuteOfDay: (nowMs: number) => number
+}
+
+const MACHINE_CHANNEL_TYPES = ['webhook', 'command', 'alertmanager']
+
+export function buildAlertingSetup(
+  deps: Pick<
+    AlertPathDeps,
+    'policy' | 'channels' | 'minuteOfDay' | 'sender' | 'timeZone' | 'peer' | 'shouldRemind' | 'site'
+  >,
+): AlertingSetup {
+  const { policy, minuteOfDay, sender, timeZone } = deps
+  const receivers = new Map(policy.receivers.map((receiver) => [receiver.name, receiver]))
+  const channels = new Map(policy.channels.map((channel) => [channel.name, channel]))
+  const notifiers = new Map(
+    deps.channels.filter(({ name }) => channels.has(name)).map((notifier) => [notifier.name, notifier]),
+  )
+  return {
+    policy,
+    routing: compileRouting(policy),
+    shouldRemind: deps.shouldRemind,
+    site: deps.site,
+    isHumanFacing: (name) => !MACHINE_CHANNEL_TYPES.includes(notifiers.get(name)?.type ?? ''),
+    senderInfo: {
+      sender,
+      timeZone,
+      runbookUrl: policy.runbookUrl,
+      pageUrl: policy.pageUrl,
+    },
+    relayWaitMs: deps.peer === undefined ? 0 : (policy.relayWaitMs ?? 0),
+    receiver: (name) => receivers.get(name),
+    channel: (name) => channels.get(name),
+    notifier: (name) => notifiers.get(name),
+    isPresent: (name) => notifiers.has(name),
+    loopsBack: (name) => channels.get(name)?.loopsBack === true,
+    edits: (name) => notifiers.get(name)?.edits ?? false,
+    requiresResend: (name) => notifiers.get(name)?.servers !== undefined,
+    quietHoursMinuteOfDay: (nowMs) => minuteOfDay(nowMs, policy.quietHours?.timeZone ?? timeZone),
+  }
+}

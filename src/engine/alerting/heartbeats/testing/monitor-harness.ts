@@ -1,0 +1,85 @@
+import type { AlertUpdate } from '../../../../core/alert-catalog/types.ts'
+import type { ExpectedSender } from '../../../../core/alerts/heartbeats/types.ts'
+import type { Instant } from '../../../../core/time.ts'
+import type { AlertRows, AlertStore, TransactionResult } from '../../../../ports/alert-store.ts'
+import type { CommitOutcome } from '../../../../ports/journal.ts'
+import { ManualClock } from '../../../testing/manual-clock.ts'
+import { HeartbeatMonitor } from '../heartbeats-in.ts'
+import { FakeRecordStore } from './fake-record-store.ts'
+
+const HEALTHY = { well: true, reasons: [] }
+
+/** A manual clock that can simulate wall clock jumps and reboots. */
+export class SettableClock extends ManualClock {
+  aheadMs = 0
+  boot = 'boot'
+
+  override now(): Instant {
+    const { wallMs, monoMs } = super.now()
+    return { wallMs: wallMs + this.aheadMs, bootId: this.boot, monoMs }
+  }
+}
+
+/** Runs a dead man's switch in virtual time and records what it stores and reports. */
+export class HeartbeatMonitorHarness {
+  readonly clock = new SettableClock()
+  readonly disk = new FakeRecordStore()
+  readonly emitted: AlertUpdate[] = []
+  readonly changes: string[] = []
+  commitHandler: (updates: readonly AlertUpdate[]) => Promise<CommitOutcome> = async () => ({ ok: true })
+  switch: HeartbeatMonitor
+  #generation = 0
+  readonly #expectations: readonly ExpectedSender[]
+
+  constructor(...expectations: ExpectedSender[]) {
+    this.#expectations = expectations
+    this.switch = this.#createMonitor()
+    this.switch.start()
+  }
+
+  /** Simulates a new process that restores the state of the previous one. */
+  restart(expectations = this.#expectations): void {
+    this.switch = this.#createMonitor(expectations)
+    this.switch.start()
+  }
+
+  async beats(name: string, count: number, everyMs: number): Promise<void> {
+    for (let beat = 0; beat < count; beat += 1) {
+      this.beat(name)
+      await this.clock.pass(everyMs)
+    }
+  }
+
+  beat(name: string, beat: { well: boolean; reasons: readonly string[] } = HEALTHY) {
+    return this.switch.take(name, beat, this.clock.now().wallMs)
+  }
+
+  received(): string[] {
+    return this.emitted.map(({ status, labels }) => `${status} ${labels.alertname} ${labels.heartbeat}`)
+  }
+
+  /** Creates a new instance. The previous instance counts as crashed, so its writes and alerts are discarded. */
+  #createMonitor(expectations = this.#expectations): HeartbeatMonitor {
+    this.#generation += 1
+    const generation = this.#generation
+    const { disk } = this
+    const store = {
+      transact: <T>(work: (rows: AlertRows) => T): TransactionResult<T> =>
+        generation === this.#generation ? disk.transact(work) : { ok: false, code: 'closed', sentence: 'dead' },
+    } as unknown as AlertStore
+    return new HeartbeatMonitor({
+      clock: this.clock,
+      store,
+      expectations,
+      emit: async (updates) => {
+        if (generation !== this.#generation) return new Promise(() => {})
+        const outcome = await this.commitHandler(updates)
+        if (outcome.ok) this.emitted.push(...updates)
+        return outcome
+      },
+      onChange: (name, state) => {
+        if (generation === this.#generation) this.changes.push(`${name} ${state}`)
+      },
+    })
+  }
+}

@@ -1,0 +1,197 @@
+import type { Delivery } from '../../core/alert-catalog/types.ts'
+import { listIncidentIds } from '../../core/alerts/delivery/events.ts'
+import { withoutProgress } from '../../core/alerts/delivery/outcome.ts'
+import { acknowledgeIncident, getAlertSummary } from '../../core/alerts/incidents/incident.ts'
+import { parseMatcher } from '../../core/alerts/routing/matchers.ts'
+import { formatDurationText } from '../../core/format.ts'
+import { failure } from '../../core/result.ts'
+import type { AlertStore, TransactionResult } from '../../ports/alert-store.ts'
+import type { AlertingResponse, SilenceRequest } from '../../ports/alerting.ts'
+import type { AlertingSetup, AlertObservation } from './deps.ts'
+import { reviewIncidentNotifications } from './grouping/notifications.ts'
+import { writeIncidentChange } from './intake/incidents.ts'
+import { listRelatedIncidentIds, listSiblingIncidents } from './problems/records.ts'
+import { type AlertTransaction, addTimelineEntries, type TransactionRunner } from './transaction-runner.ts'
+
+// This file implements the operator commands that acknowledge alerts, silence them and resend undelivered messages.
+// Each command responds after its transaction has been committed.
+
+/** Acknowledges an alert, which stops any escalation that waits for an acknowledgement. */
+export function executeAcknowledge(tx: AlertTransaction, id: number, by: string, comment: string): AlertingResponse {
+  const [incident] = tx.rows.incidents([id])
+  if (incident === undefined) return failure('unknown-alert', `There is no alert ${id}.`)
+  const summary = getAlertSummary(incident)
+  if (incident.status !== 'firing') return failure('not-firing', `The alert is not firing: ${summary}.`)
+  if (incident.acknowledged !== undefined) {
+    return successResponse(
+      'already-acknowledged',
+      `${incident.acknowledged.by} has already acknowledged this alert: ${summary}.`,
+    )
+  }
+  for (const target of [incident, ...listSiblingIncidents(tx, incident)])
+    writeIncidentChange(tx, acknowledgeIncident(target, by, comment, tx.nowMs))
+  for (const relatedId of listRelatedIncidentIds(tx, incident)) reviewIncidentNotifications(tx, relatedId)
+  return successResponse('acknowledged', `Acknowledged: ${summary}.`)
+}
+
+const MAX_SILENCE_MS = 366 * 86_400_000
+const MAX_MATCHERS = 50
+
+type SilenceResult = AlertingResponse & { readonly id?: number }
+
+/** Creates a silence. Matching alerts are still recorded, but no notifications are sent. */
+export function executeSilence(tx: AlertTransaction, { matchers, forMs, by, comment }: SilenceRequest): SilenceResult {
+  if (matchers.length === 0)
+    return failure(
+      'invalid-matcher',
+      'Specify at least one matcher. A silence without a matcher would mute every alert.',
+    )
+  if (matchers.length > MAX_MATCHERS)
+    return failure(
+      'invalid-matcher',
+      `A silence can have at most ${MAX_MATCHERS} matchers, but this one has ${matchers.length}.`,
+    )
+  for (const text of matchers) {
+    const parsed = parseMatcher(text)
+    if (!parsed.ok) return failure('invalid-matcher', parsed.sentence)
+  }
+  if (!(forMs > 0 && forMs <= MAX_SILENCE_MS)) {
+    return failure(
+      'invalid-time',
+      `A silence must last more than 0 s and at most ${formatDurationText(MAX_SILENCE_MS)}.`,
+    )
+  }
+  const { rows, nowMs, effects } = tx
+  const { id } = rows.insertSilence({ matchers, startsMs: nowMs, endsMs: nowMs + Math.round(forMs), by, comment })
+  tx.after(() => effects.reevaluateMuting('firing'))
+  const matcherText = matchers.join(' and ')
+  return {
+    ...successResponse(
+      'silenced',
+      `Alerts that match ${matcherText} are silenced for ${formatDurationText(forMs)} (silence ${id}).`,
+    ),
+    id,
+  }
+}
+
+/** Ends a silence. The alerts that it muted are sent if they are still firing. */
+export function executeEndSilence(tx: AlertTransaction, id: number, by: string): AlertingResponse {
+  const { rows, nowMs, effects } = tx
+  const found = rows.silences(nowMs).find((candidate) => candidate.id === id && candidate.endsMs > nowMs)
+  if (found === undefined) return failure('unknown-silence', `There is no silence ${id}, or it has expired.`)
+  rows.updateSilence({ ...found, endsMs: nowMs })
+  tx.after(() => effects.reevaluateMuting('muted'))
+  return successResponse('silence-ended', `${by} ended silence ${id}: muted alerts that are still firing will be sent.`)
+}
+
+const MAX_DEAD_LETTERS_PER_REPLAY = 10_000
+const REPLAY_PAGE_SIZE = 200
+
+type ReplayDeps = {
+  readonly store: AlertStore
+  readonly ledger: TransactionRunner
+  readonly setup: AlertingSetup
+  readonly observe: (observation: AlertObservation) => void
+}
+
+/** Resends dead letters: those with the given IDs, those of one channel, or all of them. */
+export function executeReplay(
+  deps: ReplayDeps,
+  filter: { readonly ids?: readonly number[]; readonly channel?: string },
+  by: string,
+): AlertingResponse {
+  const { setup } = deps
+  const { ids, channel } = filter
+  if (channel !== undefined && !setup.isPresent(channel)) {
+    return failure('unknown-channel', `There is no channel named ${channel}.`)
+  }
+  const replayed = ids === undefined ? replayAll(deps, channel, by) : replayByIds(deps, ids, channel, by)
+  if (typeof replayed !== 'number') return replayed
+  reportClearedDeadLetters(deps)
+  if (replayed === 0)
+    return failure('nothing-to-replay', 'No matching undelivered messages were found for any configured channel.')
+  const limitNote =
+    replayed < MAX_DEAD_LETTERS_PER_REPLAY ? '' : ' That is the limit for one replay. Replay again to send the rest.'
+  return successResponse(
+    'replayed',
+    `${replayed} undelivered ${replayed === 1 ? 'message is' : 'messages are'} being sent again.${limitNote}`,
+  )
+}
+
+function replayByIds(
+  deps: ReplayDeps,
+  ids: readonly number[],
+  channel: string | undefined,
+  by: string,
+): number | AlertingResponse {
+  const result = deps.ledger.run((tx) => {
+    const deadLetters = tx.rows.deliveries(ids.slice(0, MAX_DEAD_LETTERS_PER_REPLAY))
+    return requeueDeadLetters(
+      tx,
+      deadLetters.filter((deadLetter) => channel === undefined || deadLetter.channel === channel),
+      by,
+    )
+  })
+  return result.ok ? result.value : unwrapCommandResult(result)
+}
+
+function replayAll(deps: ReplayDeps, channel: string | undefined, by: string): number | AlertingResponse {
+  const { ledger, store } = deps
+  let replayed = 0
+  let beforeId: number | undefined
+  for (let scannedCount = 0; scannedCount < MAX_DEAD_LETTERS_PER_REPLAY; scannedCount += REPLAY_PAGE_SIZE) {
+    const deadLetters: readonly Delivery[] = store.listDeliveries({
+      states: ['dead'],
+      limit: REPLAY_PAGE_SIZE,
+      channel,
+      beforeId,
+    })
+    const result = ledger.run((tx) => requeueDeadLetters(tx, deadLetters, by))
+    if (!result.ok) return unwrapCommandResult(result)
+    replayed += result.value
+    beforeId = deadLetters.at(-1)?.id
+    if (deadLetters.length < REPLAY_PAGE_SIZE) break
+  }
+  return replayed
+}
+
+function reportClearedDeadLetters(deps: ReplayDeps): void {
+  for (const { channel, dead } of deps.store.queues()) {
+    if (dead > 0) continue
+    const sentence = `${channel} has no undelivered messages left.`
+    deps.observe({ code: 'dead-letter-gone', channel, sentence })
+  }
+}
+
+/** Requeues dead letters, to be sent in full with the current state of their alerts. Returns the number requeued. */
+function requeueDeadLetters(tx: AlertTransaction, deadLetters: readonly Delivery[], by: string): number {
+  const { rows, nowMs, setup } = tx
+  let count = 0
+  for (const { id } of deadLetters) {
+    const [deadLetter] = rows.deliveries([id])
+    if (deadLetter?.state !== 'dead' || !setup.isPresent(deadLetter.channel)) continue
+    rows.updateDelivery({
+      // Recipients who already have the message are not notified again.
+      ...(deadLetter.deliveredMs === undefined ? withoutProgress(deadLetter) : deadLetter),
+      state: 'queued',
+      dueMs: nowMs,
+      expiresMs: nowMs + setup.policy.expireAfterMs,
+      attempts: 0,
+      plain: false,
+    })
+    const sentence = `${by} queued the message again for ${deadLetter.channel}.`
+    addTimelineEntries(tx, listIncidentIds(rows.deliveryEvents(id)), [{ kind: 'note', sentence }])
+    tx.after(() => tx.effects.wakeChannel(deadLetter.channel, true))
+    count += 1
+  }
+  return count
+}
+
+function successResponse(code: string, sentence: string): AlertingResponse {
+  return { ok: true, code, sentence }
+}
+
+/** Returns the result of a command, or a failure if its transaction could not be committed. */
+export function unwrapCommandResult<T extends AlertingResponse>(result: TransactionResult<T>): T | AlertingResponse {
+  return result.ok ? result.value : failure('store-unavailable', `The change could not be saved: ${result.sentence}`)
+}

@@ -1,0 +1,174 @@
+import { isDeferredByQuietHours } from '../../../core/alerts/routing/routing.ts'
+import { findClearedFiringAlerts } from '../../../core/problems/alerts.ts'
+import { isUrgentRole } from '../../../core/problems/list.ts'
+import type { ProblemRecord } from '../../../core/problems/record.ts'
+import { buildResolutionSummary } from '../../../core/problems/resolution.ts'
+import type { Cause } from '../../../core/problems/types.ts'
+import { queueEventForReceivers } from '../grouping/groups.ts'
+import { queueUpdate } from '../grouping/notifications.ts'
+import { type AlertTransaction, addTimelineEntries } from '../transaction-runner.ts'
+import { buildNextProblemMessage, loadProblemMembers, type StoredMember } from './messages.ts'
+import {
+  deleteProblemRecord,
+  getProblemRecord,
+  getSiteSnapshot,
+  hasCachedRecords,
+  isProblemOpen,
+  joinProblem,
+  listProblemRecords,
+  MAX_PROBLEM_RECORDS,
+  problemGroupName,
+  saveChannelRecord,
+  saveRecord,
+} from './records.ts'
+
+/** The interval at which open problems are re-evaluated, because the state can change without raising an alert. */
+const ACTIVE_INTERVAL_MS = 5_000
+const IDLE_INTERVAL_MS = 60_000
+/** The minimum interval between edits of a message that only report progress. */
+const MIN_EDIT_INTERVAL_MS = 60_000
+/** How long a consequence may outlast its cause before it becomes a separate problem. */
+export const CONSEQUENCE_GRACE_MS = 120_000
+/** How long an ended problem is retained. This is long enough for events deferred by quiet hours to be sent. */
+const ENDED_RETENTION_MS = 26 * 3_600_000
+
+/** Keeps the messages about problems up to date, and ends the problems whose cause is gone. */
+export class ProblemTracker {
+  #lastCheckMs = Number.NEGATIVE_INFINITY
+  #hasActiveProblems = false
+
+  /** The longest time that the dispatcher may sleep. */
+  get sleepMs(): number {
+    return this.#hasActiveProblems ? ACTIVE_INTERVAL_MS : Number.POSITIVE_INFINITY
+  }
+
+  inspect(tx: AlertTransaction): false {
+    const isDue = Math.abs(tx.nowMs - this.#lastCheckMs) >= Math.min(this.sleepMs, IDLE_INTERVAL_MS)
+    if (tx.setup.site === undefined || !(isDue || (!this.#hasActiveProblems && hasCachedRecords(tx)))) return false
+    const activeRecords = listProblemRecords(tx).filter(({ key }) => updateProblem(tx, key))
+    pruneRecords(tx)
+    tx.after(() => {
+      this.#lastCheckMs = tx.nowMs
+      this.#hasActiveProblems = activeRecords.length > 0
+    })
+    return false
+  }
+}
+
+/** Updates one problem and queues any messages for its channels. Returns true if the problem is not finished yet. */
+function updateProblem(tx: AlertTransaction, key: number): boolean {
+  const stored = getProblemRecord(tx, key)
+  if (stored === undefined || isFinished(tx, stored)) return false
+  const record = advanceProblem(tx, stored)
+  const members = loadProblemMembers(tx, record)
+  const { setup, nowMs } = tx
+  const leadMember = members.find(({ left }) => !left) ?? members[0]
+  for (const [channel, channelRecord] of Object.entries(record.channels)) {
+    if (!setup.isPresent(channel)) continue
+    const { sending, text } = buildNextProblemMessage(tx, record, members, channel, []) ?? {}
+    if (sending === undefined || leadMember === undefined) {
+      if (!isProblemOpen(record)) saveChannelRecord(tx, key, channel, { ...channelRecord, refs: [], ended: true })
+      continue
+    }
+    const isDeferred = isDeferredByQuietHours(
+      setup.policy.quietHours,
+      channelRecord.severity,
+      setup.quietHoursMinuteOfDay(nowMs),
+    )
+    const isRecent =
+      Math.abs(nowMs - channelRecord.shownMs) < MIN_EDIT_INTERVAL_MS && text?.acknowledgedBy === undefined
+    if (
+      channelRecord.queued === sending.shown ||
+      (sending.how === 'post' ? isDeferred : isRecent && !sending.isEnd && !sending.isSuperseded)
+    )
+      continue
+    saveChannelRecord(tx, key, channel, { ...channelRecord, queued: sending.shown })
+    queueUpdate(
+      tx,
+      channel,
+      [leadMember.incident],
+      problemGroupName(record),
+      sending.how === 'post' ? 'resolved' : 'update',
+    )
+  }
+  return true
+}
+
+function isFinished({ setup }: AlertTransaction, record: ProblemRecord): boolean {
+  const channels = Object.entries(record.channels).filter(([channel]) => setup.isPresent(channel))
+  return !isProblemOpen(record) && channels.every(([, { ended, refs }]) => ended === true && refs.length === 0)
+}
+
+/**
+ * Updates a record from the current state. The problem ends once its cause is gone and its consequences have settled.
+ */
+export function advanceProblem(tx: AlertTransaction, record: ProblemRecord): ProblemRecord {
+  const snapshot = isProblemOpen(record) ? getSiteSnapshot(tx) : undefined
+  if (snapshot === undefined) return record
+  const { site, causes } = snapshot
+  const members = loadProblemMembers(tx, record)
+  const firing = members.filter(({ alert, role }) => alert.status === 'firing' && role !== 'why')
+  const currentCause = causes.find(({ id }) => id === record.cause.id)
+  // A failed host no longer counts as a failure once an operator has put it into maintenance.
+  const isNowInMaintenance =
+    currentCause?.kind === 'host' && currentCause.planned && !record.cause.planned && firing.length === 0
+  if (currentCause !== undefined && !isNowInMaintenance) {
+    const failures = record.cause.planned && !currentCause.planned ? (record.failures ?? 0) + 1 : record.failures
+    const cause = { ...currentCause, sinceMs: Math.min(currentCause.sinceMs, record.cause.sinceMs) }
+    const next = { ...record, goneMs: undefined, failures, cause }
+    return record.goneMs === undefined && isSameForStorage(currentCause, record.cause) ? next : saveRecord(tx, next)
+  }
+  const goneMs = Math.min(record.goneMs ?? tx.nowMs, tx.nowMs)
+  const clearedRecord = goneMs === record.goneMs ? record : saveRecord(tx, { ...record, goneMs })
+  const lingering = findClearedFiringAlerts(site.state)
+  // The alerts of the decision that ended the cause may still be in the inbox.
+  const isUnsettled = firing.length > 0 || tx.rows.inbox(1).length > 0
+  if (firing.some(({ alert }) => lingering.has(alert.fingerprint))) return clearedRecord
+  if (isUnsettled && tx.nowMs - goneMs < CONSEQUENCE_GRACE_MS) return clearedRecord
+  const isStillFiring = (id: number) => firing.some(({ incident }) => incident.id === id)
+  const ended = saveRecord(tx, {
+    ...clearedRecord,
+    ending: buildResolutionSummary(site, clearedRecord, members),
+    members: record.members.map((member) => (isStillFiring(member.id) ? { ...member, left: true } : member)),
+  })
+  for (const member of firing) detachConsequence(tx, member, ended)
+  return ended
+}
+
+/**
+ * Reports whether two causes are equal for the purpose of storing them. The details and the countdown are ignored,
+ * because they change too often to justify a write.
+ */
+function isSameForStorage(a: Cause, b: Cause): boolean {
+  const serialize = ({ title, doing, planned, milestones }: Cause) =>
+    JSON.stringify([title, doing, planned, milestones])
+  return serialize(a) === serialize(b)
+}
+
+/** Turns a consequence that has outlasted its cause into a separate problem, and sends a notification about it. */
+function detachConsequence(tx: AlertTransaction, member: StoredMember, { cause, ending }: ProblemRecord): void {
+  const { incident } = member
+  addTimelineEntries(tx, incident.id, [
+    { kind: 'note', sentence: `This alert is no longer part of the problem “${cause.title}”.` },
+  ])
+  const next = joinProblem(tx, incident)
+  // The summary of a problem that did not end cleanly triggers a notification. That is sufficient for an alert that has
+  // already been posted separately.
+  const isAlreadyReported = isUrgentRole(member) && next === undefined && ending?.isClean === false
+  if (!incident.told || incident.muted !== undefined || isAlreadyReported) return
+  if (incident.acknowledged === undefined) queueEventForReceivers(tx, incident, 'reminder', tx.nowMs)
+}
+
+/**
+ * Deletes the records of problems that ended long ago. If there are too many ended problems, it also deletes the
+ * oldest.
+ */
+function pruneRecords(tx: AlertTransaction): void {
+  const ended = listProblemRecords(tx)
+    .filter((record) => !isProblemOpen(record))
+    .sort((a, b) => b.key - a.key)
+  for (const [newerCount, record] of ended.entries()) {
+    const isOld = Math.abs(tx.nowMs - (record.ending?.atMs ?? 0)) > ENDED_RETENTION_MS && isFinished(tx, record)
+    if (isOld || newerCount >= MAX_PROBLEM_RECORDS / 2) deleteProblemRecord(tx, record)
+  }
+}

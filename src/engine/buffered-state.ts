@@ -1,0 +1,130 @@
+import type { InboxItem } from '../core/alert-catalog/types.ts'
+import { isDurable } from '../core/state/apply.ts'
+import type { Change, Decision, Event, State } from '../core/state/types.ts'
+import type { CommitOutcome, Journal } from '../ports/journal.ts'
+
+/** The maximum number of events that are buffered while the disk is not writable. */
+const MAX_BUFFERED_EVENTS = 1_000
+/** The maximum number of inbox alerts that are buffered while the disk is not writable. */
+const MAX_BUFFERED_ALERTS = 1_000
+
+/** The result of a commit, with the inbox alerts that were part of it. */
+export type CommitResult = {
+  readonly outcome: CommitOutcome
+  /**
+   * After a successful commit, all alerts that were newly stored. After a failure, the alerts that this decision added
+   * to the buffer.
+   */
+  readonly incoming: readonly InboxItem[]
+}
+
+/**
+ * Holds the state in memory and writes it to disk. While the disk is not writable, the in-memory state keeps advancing
+ * and the latest change of each row is buffered. The caller must not start new work during that time.
+ */
+export class BufferedStateStore {
+  readonly #journal: Journal
+  #state: State
+  readonly #unwrittenChanges = new Map<string, Change>()
+  /** The keys of the buffered rows that operator commands have changed. */
+  readonly #orderRowKeys = new Set<string>()
+  #unwrittenEvents: Event[] = []
+  #unwrittenAlerts: readonly InboxItem[] = []
+
+  constructor(journal: Journal, state: State) {
+    this.#journal = journal
+    this.#state = state
+  }
+
+  get state(): State {
+    return this.#state
+  }
+
+  /** True if every decision has been written to disk. */
+  get settled(): boolean {
+    return this.#unwrittenChanges.size === 0 && this.#unwrittenEvents.length === 0 && this.#unwrittenAlerts.length === 0
+  }
+
+  /** Reports whether the state holds exactly these rows and all of them have been written to disk. */
+  hasCommitted(changes: readonly Change[]): boolean {
+    return changes.every(
+      (change) =>
+        this.#state[change.collection][change.key] === change.value && !this.#unwrittenChanges.has(rowKey(change)),
+    )
+  }
+
+  /** Commits a decision and then applies it in memory, even if the commit failed. */
+  take(decision: Decision): CommitResult {
+    const result = this.#commit(decision.changes.filter(isDurable), decision.events, decision.incoming)
+    this.#state = decision.state
+    return result
+  }
+
+  /**
+   * Saves the rows of an operator's command to reserved disk space after a failed commit, along with those of earlier
+   * commands. Returns whether all of them will survive a restart.
+   */
+  saveToReserveFile({ changes }: Decision): boolean {
+    for (const change of changes.filter(isOrderRow)) this.#orderRowKeys.add(rowKey(change))
+    const rows = [...this.#orderRowKeys].flatMap((key) => this.#unwrittenChanges.get(key) ?? [])
+    return rows.length === 0 || this.#journal.commitToReserve?.(rows).ok === true
+  }
+
+  /** Replaces the policy. It is configuration rather than state, so it is never written to disk. */
+  setPolicy(policy: State['policy']): void {
+    this.#state = { ...this.#state, policy }
+  }
+
+  /** Retries the buffered writes. */
+  retry(): CommitResult {
+    return this.#commit([], [], [])
+  }
+
+  #commit(changes: readonly Change[], events: readonly Event[], incoming: readonly InboxItem[]): CommitResult {
+    const isEmpty = changes.length === 0 && events.length === 0 && incoming.length === 0
+    if (isEmpty && this.settled) return { outcome: { ok: true }, incoming }
+    for (const change of changes) this.#unwrittenChanges.set(rowKey(change), change)
+    this.#unwrittenEvents = [...this.#unwrittenEvents, ...events]
+    this.#unwrittenAlerts = [...this.#unwrittenAlerts, ...incoming]
+    const outcome = this.#journal.commit(
+      [...this.#unwrittenChanges.values()],
+      this.#unwrittenEvents,
+      this.#unwrittenAlerts,
+    )
+    if (!outcome.ok) {
+      this.#unwrittenEvents = this.#unwrittenEvents.slice(-MAX_BUFFERED_EVENTS)
+      this.#unwrittenAlerts = trimAlertBuffer(this.#unwrittenAlerts)
+      return { outcome, incoming }
+    }
+    const committedAlerts = this.#unwrittenAlerts
+    this.#unwrittenChanges.clear()
+    this.#orderRowKeys.clear()
+    this.#unwrittenEvents = []
+    this.#unwrittenAlerts = []
+    return { outcome, incoming: committedAlerts }
+  }
+}
+
+function rowKey({ collection, key }: Change): string {
+  return `${collection}/${key}`
+}
+
+const ORDER_COLLECTIONS: ReadonlySet<string> = new Set(['updateRuns', 'hosts', 'pins', 'meta'])
+
+/**
+ * Reports whether a row may be saved to the disk space that is reserved for operator commands. Requests to switch power
+ * are excluded, because such a request must not survive a restart if its power operation was never stored.
+ */
+function isOrderRow(change: Change): boolean {
+  if (change.collection !== 'requests') return ORDER_COLLECTIONS.has(change.collection)
+  return change.value === undefined || change.value.goal === 'hands-off'
+}
+
+/**
+ * Trims the alert buffer to its size limit. Timeline notes are dropped first, because they only add detail to firing
+ * alerts.
+ */
+function trimAlertBuffer(incoming: readonly InboxItem[]): readonly InboxItem[] {
+  if (incoming.length <= MAX_BUFFERED_ALERTS) return incoming
+  return incoming.filter(({ kind }) => kind !== 'note').slice(-MAX_BUFFERED_ALERTS)
+}

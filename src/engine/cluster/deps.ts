@@ -1,0 +1,61 @@
+import type { AlertRecord } from '../../core/alert-catalog/built-in-types.ts'
+import type { CheckSettings } from '../../core/checks/frame/thresholds.ts'
+import type { CleanStop } from '../../core/cluster/clean-stops.ts'
+import type { ExternalFacts } from '../../core/cluster/external-facts.ts'
+import type { ClusterHost } from '../../core/cluster/host-matching.ts'
+import type { ClusterFeeds, Input } from '../../core/state/types.ts'
+import type { Actions } from '../../ports/actions.ts'
+import type { ReadingStore } from '../../ports/check-source.ts'
+import type { Clock } from '../../ports/clock.ts'
+import type { ClusterWatch } from '../../ports/cluster.ts'
+
+/** A monitored cluster. The caller is responsible for starting and closing its `ClusterWatch`. */
+export type MonitoredCluster = {
+  readonly watch: ClusterWatch
+  /** The configured poll interval, which determines when data counts as stale. */
+  readonly pollMs?: number
+  /** Whether to start guests that failed to start when their node booted. */
+  readonly startMissed: boolean
+}
+
+export type ClusterMonitorDeps = {
+  readonly clock: Clock
+  /** Passes an input to the core, as `Engine.feed` does. */
+  readonly dispatch: (input: Input) => void
+  /**
+   * Returns the external data that was last passed to the core. The monitor changes only the part that describes
+   * cluster membership.
+   */
+  readonly feeds: () => ClusterFeeds
+  /**
+   * Returns the core's alert records. They show which conditions were reported as active, including those reported
+   * before a restart.
+   */
+  readonly alerts: () => Readonly<Record<string, AlertRecord>>
+  /** Returns the configured thresholds. */
+  readonly settings?: () => CheckSettings
+  readonly createReadingStore?: (cluster: string) => ReadingStore
+  readonly listClusterHosts: (cluster: string) => readonly ClusterHost[]
+  /** Returns the hosts that can be power-cycled and do not belong to a monitored cluster. */
+  readonly externalHosts?: () => readonly ClusterHost[]
+  /** Returns the addresses of this machine. */
+  readonly ownAddresses: () => readonly string[]
+  /**
+   * Returns the hosts that are in maintenance, being updated, or switched off by an operator or the power failure plan.
+   */
+  readonly hostsOutOfService?: () => readonly string[]
+  /** Describes what the power failure plan is doing in a cluster, or returns undefined if it is idle. */
+  readonly powerFailure?: (cluster: string) => string | undefined
+  /**
+   * Reports whether starting guests on this node is blocked by dry-run, a pause, maintenance, an update or a power
+   * failure.
+   */
+  readonly isGuestStartBlocked: (cluster: string, node: string) => boolean
+  readonly actions: Pick<Actions, 'perform'>
+  /**
+   * Returns the evidence from each node's journal. Alert conditions for which there is no evidence are not evaluated.
+   */
+  readonly evidence?: (cluster: string) => Omit<ExternalFacts, 'nodesExpectedDown' | 'powerFailure'>
+  /** Returns the clean shutdowns that the journals report, keyed by node. */
+  readonly cleanStops?: (cluster: string) => Readonly<Record<string, CleanStop>>
+}

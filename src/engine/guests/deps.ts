@@ -1,0 +1,43 @@
+import type { ClusterModel, GuestModel } from '../../core/cluster/model-types.ts'
+import type { Hold } from '../../core/codes.ts'
+import type { ProbeReplies } from '../../core/guests/activity.ts'
+import type { ActionResult } from '../../core/state/features/cluster-actions.ts'
+import type { GuestRecoveryPolicy } from '../../core/state/features/guests.ts'
+import type { Input, State } from '../../core/state/types.ts'
+import type { VmActionRequest } from '../../ports/actions.ts'
+import type { Clock } from '../../ports/clock.ts'
+import type { ClusterWatch } from '../../ports/cluster.ts'
+import type { ServiceJournal } from '../../ports/journal.ts'
+import type { LeaderGate } from '../../ports/pair.ts'
+import type { VmApi } from '../../ports/vms.ts'
+
+/** The dependencies of the VM monitor for one cluster. */
+export type GuestMonitorDeps = {
+  readonly clock: Clock
+  readonly watch: Pick<ClusterWatch, 'cluster' | 'refresh' | 'inspectGuest' | 'permissions'>
+  /** Set if several instances run, in which case only the leader monitors guests. */
+  readonly gate?: LeaderGate
+  readonly vms: VmApi
+  readonly model: () => ClusterModel
+  readonly intervalMs: number
+  readonly journal: ServiceJournal
+  readonly dispatch: (input: Input) => void
+  readonly alerts: () => State['alerts']
+  readonly log: (level: 'warn' | 'error', sentence: string) => void
+  /**
+   * Returns the policy for resetting hung VMs, or undefined while `guests.recover` is off. A reload may change it at
+   * any time.
+   */
+  readonly recovery: () => GuestRecoveryPolicy | undefined
+  readonly findGlobalHold: (guest: GuestModel) => Hold | undefined
+  /** Performs an action on a VM, such as a reset. */
+  readonly act: (purpose: 'guest-recovery' | 'order', guest: GuestModel, work: VmActionRequest) => Promise<ActionResult>
+  /**
+   * Probes a guest. `known` lists addresses that replied earlier, because the agent of a hung guest no longer reports
+   * them.
+   */
+  readonly probe: (guest: GuestModel, knownAddresses: readonly string[]) => Promise<ProbeReplies>
+  readonly ownAddresses: () => readonly string[]
+  /** Aborts all work on shutdown, including pending VM API calls. */
+  readonly signal: AbortSignal
+}

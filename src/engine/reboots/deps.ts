@@ -1,0 +1,79 @@
+import type { Severity } from '../../core/codes.ts'
+import type { RebootWindow } from '../../core/reboots/event-evidence.ts'
+import type { ExternalEvidence, RebootVerdict } from '../../core/reboots/types.ts'
+import type { Event } from '../../core/state/types.ts'
+import type { Instant } from '../../core/time.ts'
+import type { Clock } from '../../ports/clock.ts'
+import type { ClusterWatch } from '../../ports/cluster.ts'
+import type { JournalTails, NodeKey } from '../../ports/journal-tails.ts'
+
+/** A cluster whose node reboots are analyzed. */
+export type RebootWatchCluster = {
+  readonly watch: ClusterWatch
+  /** Whether journals may be read and stored. The token needs Sys.Syslog for that. */
+  readonly journals: boolean
+  /** Returns the configured host name of a node, if it has one. */
+  readonly findHostName: (node: string) => string | undefined
+}
+
+export type RebootWatchDeps = {
+  readonly clock: Clock
+  readonly clusters: readonly RebootWatchCluster[]
+  readonly tails: JournalTails
+  readonly rebootCallbacks: RebootReporting
+  /** Returns all events in a window of the watchdog's wall clock, oldest first. */
+  readonly history: (window: RebootWindow) => readonly Event[]
+  /** Returns what a host's UPS and management controller recorded in the window, if they are configured. */
+  readonly also?: (host: string, window: RebootWindow) => Pick<ExternalEvidence, 'upsLost' | 'controller'>
+  /**
+   * Called with the lines that a node has logged since the last read. Some lines may be repeated after the watchdog
+   * restarts.
+   */
+  readonly onNewLines?: (node: NodeKey, lines: readonly string[]) => void
+  /** Called with the last hour of a journal that is read for the first time. */
+  readonly onRecentLines?: (node: NodeKey, lines: readonly string[]) => void
+  readonly log?: (level: 'info' | 'warn', sentence: string) => void
+  /** The poll interval for each journal. */
+  readonly journalPollIntervalMs?: number
+}
+
+/** A reboot whose cause has just been determined. */
+export type RebootReport = NodeKey & {
+  readonly host?: string
+  readonly verdict: RebootVerdict
+  readonly severity: Severity
+  /** The start of the new boot on the watchdog's wall clock. */
+  readonly atMs: number
+}
+
+/** The callbacks for reboot events. They are called synchronously and must not throw. */
+export type RebootReporting = {
+  /** Called once for each reboot. */
+  readonly rebooted: (reboot: RebootReport) => void
+  /** Called once at startup with the last reboot that a previous process recorded. */
+  readonly onLastRebootLoaded?: (reboot: NodeKey & Pick<RebootReport, 'verdict' | 'atMs'>) => void
+  /**
+   * Called when a node's watchdog is about to reset the node, when that danger has passed, and once when monitoring of
+   * the node starts.
+   */
+  readonly fence: (node: NodeKey, host: string | undefined, isFiring: boolean, sentence: string) => void
+  /**
+   * Called when a node is shutting down cleanly. `isGuess` is set if that was inferred rather than read in the node's
+   * journal.
+   */
+  readonly onCleanShutdown: (
+    node: NodeKey,
+    host: string | undefined,
+    stop: 'rebooting' | 'shut-down',
+    at: Instant,
+    isGuess?: true,
+  ) => void
+  /**
+   * Called when a node rejoins the cluster without having rebooted. If this callback is not set, a shutdown is not
+   * inferred from other nodes seeing the node leave cleanly, because temporarily stopping corosync looks the same to
+   * them.
+   */
+  readonly onShutdownEnded?: (node: NodeKey, host: string | undefined) => void
+}
+
+export const JOURNAL_POLL_INTERVAL_MS = 15_000

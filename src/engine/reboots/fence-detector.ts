@@ -1,0 +1,96 @@
+import type { FenceWarning, LiveJournalWarnings } from '../../core/reboots/live.ts'
+import { elapsedMs, type Instant } from '../../core/time.ts'
+import type { Clock } from '../../ports/clock.ts'
+import type { NodeKey } from '../../ports/journal-tails.ts'
+import type { RebootReporting } from './deps.ts'
+
+/** The longest time from a fencing warning to the reset. A node that loses its HA lock is reset within about 80 s. */
+const WARNING_TIMEOUT_MS = 150_000
+
+/**
+ * Detects imminent fencing and clean shutdowns in a running node's journal. Each condition is reported once when it
+ * starts and once when it ends.
+ */
+export class FenceDetector {
+  readonly #node: NodeKey
+  readonly #clock: Clock
+  readonly #reporting: RebootReporting
+  readonly #host: () => string | undefined
+  #warningSince: Instant | undefined
+  #isCertain = false
+  #warningText = ''
+  #shutdownKind: string | undefined
+
+  constructor(node: NodeKey, clock: Clock, reporting: RebootReporting, host: () => string | undefined) {
+    this.#node = node
+    this.#clock = clock
+    this.#reporting = reporting
+    this.#host = host
+  }
+
+  start(): void {
+    this.#reporting.fence(this.#node, this.#host(), false, `${this.#node.node}: no sign of fencing so far.`)
+  }
+
+  /**
+   * Processes the signs of fencing or shutdown found in new journal lines. `isLrmActive` says whether the node's local
+   * resource manager has its watchdog open, if that is known.
+   */
+  take({ fence, isFenceAverted, muxRestarted, stop }: LiveJournalWarnings, isLrmActive?: boolean): void {
+    if (muxRestarted === true) this.#isCertain = false
+    if (fence !== undefined && !(fence.requiresActiveLrm === true && isLrmActive === false)) this.#raiseWarning(fence)
+    else if (isFenceAverted === true && !this.#isCertain)
+      this.#clearWarning(`${this.#node.node}: HA is feeding its watchdog again.`)
+    if (stop === undefined || stop.kind === this.#shutdownKind) return
+    this.#shutdownKind = stop.kind
+    this.#reporting.onCleanShutdown(this.#node, this.#host(), stop.kind, this.#clock.now())
+  }
+
+  /**
+   * Records that the other nodes saw this node leave the cluster cleanly. The node may have gone down before the
+   * shutdown could be read from its own journal.
+   */
+  left(): void {
+    if (this.#reporting.onShutdownEnded === undefined || this.#shutdownKind !== undefined) return
+    this.#shutdownKind = 'left'
+    this.#reporting.onCleanShutdown(this.#node, this.#host(), 'shut-down', this.#clock.now(), true)
+  }
+
+  /** Records that the node has rejoined the cluster. */
+  joined(): void {
+    if (this.#shutdownKind !== 'left') return
+    this.#shutdownKind = undefined
+    this.#reporting.onShutdownEnded?.(this.#node, this.#host())
+  }
+
+  /** Clears the fencing warning once it has timed out. */
+  tick(): void {
+    if (this.#warningSince === undefined || elapsedMs(this.#warningSince, this.#clock.now()) <= WARNING_TIMEOUT_MS)
+      return
+    this.#clearWarning(`${this.#node.node}: its watchdog did not reset it.`)
+  }
+
+  /** Records that the node has rebooted, which ends any pending warning. */
+  recordReboot(): void {
+    this.#shutdownKind = undefined
+    this.#clearWarning(`${this.#node.node} was reset.`)
+  }
+
+  #raiseWarning({ sentence, isCertain }: FenceWarning): void {
+    // Once fencing is certain, later HA messages do not change the warning.
+    if (this.#isCertain && isCertain !== true) return
+    this.#isCertain = isCertain === true
+    this.#warningSince = this.#clock.now()
+    if (sentence === this.#warningText) return
+    this.#warningText = sentence
+    this.#reporting.fence(this.#node, this.#host(), true, sentence)
+  }
+
+  #clearWarning(sentence: string): void {
+    if (this.#warningSince === undefined) return
+    this.#warningSince = undefined
+    this.#isCertain = false
+    this.#warningText = ''
+    this.#reporting.fence(this.#node, this.#host(), false, sentence)
+  }
+}

@@ -1,0 +1,296 @@
+import type { ClusterViews, LrmStatus, NodeView } from '../../core/cluster/types.ts'
+import { hasRebootedSince } from '../../core/reboots/boot-change.ts'
+import { scanLiveJournal } from '../../core/reboots/live.ts'
+import { parseMembershipChanges } from '../../core/reboots/membership-changes.ts'
+import { getRebootSeverity } from '../../core/reboots/severity.ts'
+import { elapsedMs, type Instant } from '../../core/time.ts'
+import type { NodeKey, NodeObservation, RebootRecord } from '../../ports/journal-tails.ts'
+import { JOURNAL_POLL_INTERVAL_MS, type RebootWatchCluster, type RebootWatchDeps } from './deps.ts'
+import type { DetectedBoot } from './evidence.ts'
+import { FenceDetector } from './fence-detector.ts'
+import { investigateReboots } from './investigation.ts'
+import { JournalFollower } from './journal-follower.ts'
+
+/** A node that has not responded for this long counts as unreachable, and its journal is not polled. */
+const UNREACHABLE_AFTER_MS = 60_000
+/** How long to keep trying to read the journal of a node after it has rebooted. */
+const JOURNAL_WAIT_MS = 600_000
+
+/** A newly detected boot whose cause has not been recorded yet. */
+type UnexplainedBoot = { readonly seen: NodeObservation; readonly peers: readonly string[] }
+
+/** Receives the corosync node IDs of the members that left and joined. */
+export type MembershipListener = (left: readonly number[], joined: readonly number[]) => void
+
+/** Tracks one node, detects its reboots and determines their cause. */
+export class NodeRebootTracker {
+  readonly key: NodeKey
+  readonly #cluster: RebootWatchCluster
+  readonly #deps: RebootWatchDeps
+  readonly #closing = new AbortController()
+  readonly #fenceDetector: FenceDetector
+  readonly #follower: JournalFollower
+  /** Called with the IDs of the members that this node's corosync saw leave and join. */
+  readonly #onMembershipChange: MembershipListener
+  #leavingNodeIds: readonly number[] = []
+  /** The node's last known status. It is not updated after a reboot until the cause has been recorded. */
+  #lastObservation: NodeObservation | undefined
+  #lastSeenAt: Instant | undefined
+  #clockSkewS = 0
+  #unexplainedBoot: UnexplainedBoot | undefined
+  #runningAnalysis: Promise<void> | undefined
+  #requestedAnalysis: Promise<void> | undefined
+
+  constructor(
+    key: NodeKey,
+    cluster: RebootWatchCluster,
+    deps: RebootWatchDeps,
+    onMembershipChange: MembershipListener,
+  ) {
+    const { clock, tails, rebootCallbacks, journalPollIntervalMs = JOURNAL_POLL_INTERVAL_MS } = deps
+    this.key = key
+    this.#cluster = cluster
+    this.#deps = deps
+    this.#onMembershipChange = onMembershipChange
+    this.#lastObservation = tails.seen(key)
+    this.#fenceDetector = new FenceDetector(key, clock, rebootCallbacks, () => this.host)
+    const cursor = this.#lastObservation?.cursor
+    this.#follower = new JournalFollower(key, {
+      clock,
+      watch: cluster.watch,
+      tails,
+      journalPollIntervalMs,
+      cursor,
+      answers: () => this.answers,
+      onCursorAdvanced: (newCursor, bootId) => this.#saveCursor(newCursor, bootId),
+      live: (lines) => this.#onLiveLines(lines),
+      onNewLines: (lines) => deps.onNewLines?.(key, lines),
+      onRecentLines: (lines) => deps.onRecentLines?.(key, lines),
+      log: deps.log,
+    })
+  }
+
+  get journalError() {
+    return this.#follower.error
+  }
+
+  get host(): string | undefined {
+    return this.#cluster.findHostName(this.key.node)
+  }
+
+  /** True if the node has responded recently. */
+  get answers(): boolean {
+    return this.#lastSeenAt !== undefined && elapsedMs(this.#lastSeenAt, this.#deps.clock.now()) <= UNREACHABLE_AFTER_MS
+  }
+
+  start(): void {
+    this.#fenceDetector.start()
+    const [latestReboot] = this.#deps.tails.judged(this.key, 1)
+    if (latestReboot !== undefined)
+      this.#deps.rebootCallbacks.onLastRebootLoaded?.({
+        ...this.key,
+        verdict: latestReboot.verdict,
+        atMs: latestReboot.atMs,
+      })
+    if (this.#cluster.journals) this.#follower.start()
+  }
+
+  async close(): Promise<void> {
+    this.#closing.abort()
+    await Promise.all([this.#follower.close(), this.#runningAnalysis, this.#requestedAnalysis])
+  }
+
+  /** Checks whether the node has rebooted. Call it whenever the cluster's state changes. */
+  inspect(views: ClusterViews): void {
+    const nodeStatus = views.views[this.key.node]?.own
+    const observation = toNodeObservation(this.key, views.views[this.key.node])
+    if (nodeStatus === undefined || observation === undefined || nodeStatus.at === this.#lastSeenAt) return
+    const { clockS, clockOursS } = nodeStatus.value
+    if (clockS !== undefined && clockOursS !== undefined) this.#clockSkewS = clockS - clockOursS
+    const before = this.#unexplainedBoot?.seen ?? this.#lastObservation
+    const sinceLastSeenMs =
+      this.#lastSeenAt === undefined
+        ? Math.max(0, observation.seenMs - (before?.seenMs ?? observation.seenMs))
+        : elapsedMs(this.#lastSeenAt, nodeStatus.at)
+    this.#lastSeenAt = nodeStatus.at
+    if (before === undefined || !hasRebootedSince(before, observation, sinceLastSeenMs))
+      return this.#updateSameBoot(observation, before)
+    const peers = Object.keys(views.views).filter((node) => node !== this.key.node)
+    this.#fenceDetector.recordReboot()
+    this.#unexplainedBoot = { seen: observation, peers }
+    this.#runningAnalysis ??= this.#analyzeUntilDone().finally(() => {
+      this.#runningAnalysis = undefined
+    })
+  }
+
+  /** Records that the peers saw this node leave the cluster cleanly. */
+  left(): void {
+    this.#fenceDetector.left()
+  }
+
+  joined(): void {
+    this.#fenceDetector.joined()
+  }
+
+  /** Expires warnings that have timed out. */
+  tick(): void {
+    this.#fenceDetector.tick()
+  }
+
+  /**
+   * Analyzes the most recent reboot if that has not been done yet, which is the case for a node that the watchdog had
+   * not seen before. No event is reported for this reboot.
+   */
+  analyzeLatestReboot(): Promise<void> {
+    if (this.#runningAnalysis !== undefined) return this.#runningAnalysis
+    const observation = this.#lastObservation
+    const latestReboot = this.#deps.tails.judged(this.key, 1)[0]
+    if (
+      observation === undefined ||
+      !this.answers ||
+      (latestReboot !== undefined && matchesObservedBoot(latestReboot, observation))
+    )
+      return Promise.resolve()
+    this.#requestedAnalysis ??= this.#analyzeReboots(() => this.#buildDetectedBoot({ seen: observation, peers: [] }), 0)
+      .then((reboots) => {
+        for (const reboot of reboots) this.#deps.tails.addReboot(reboot)
+      })
+      .finally(() => {
+        this.#requestedAnalysis = undefined
+      })
+    return this.#requestedAnalysis
+  }
+
+  #onLiveLines(lines: readonly string[]): void {
+    this.#fenceDetector.take(scanLiveJournal(this.key.node, lines), this.#lastObservation?.haActive)
+    const { left, joined, pending } = parseMembershipChanges(lines, this.#leavingNodeIds)
+    this.#leavingNodeIds = pending
+    if (left.length + joined.length > 0) this.#onMembershipChange(left, joined)
+  }
+
+  #updateSameBoot(observation: NodeObservation, before: NodeObservation | undefined): void {
+    const bootId = observation.bootId ?? before?.bootId
+    const bootedMs = before?.bootedMs ?? observation.bootedMs
+    const mergedObservation = { ...observation, bootedMs, ...(bootId === undefined ? {} : { bootId }) }
+    if (this.#unexplainedBoot !== undefined) {
+      this.#unexplainedBoot = { ...this.#unexplainedBoot, seen: mergedObservation }
+      return
+    }
+    const cursor = before?.cursor
+    this.#saveObservation({ ...mergedObservation, ...(cursor === undefined ? {} : { cursor }) })
+  }
+
+  #saveObservation(observation: NodeObservation): void {
+    this.#lastObservation = observation
+    this.#deps.tails.see(observation)
+  }
+
+  #saveCursor(cursor: string, bootId: string | undefined): void {
+    const observation = this.#lastObservation
+    // The stored journal cursor is not advanced into a new boot until the cause of the reboot has been recorded.
+    // Otherwise the watchdog could not find the end of the previous boot after a restart.
+    if (
+      observation === undefined ||
+      (bootId !== undefined && observation.bootId !== undefined && bootId !== observation.bootId)
+    )
+      return
+    if (this.#unexplainedBoot !== undefined) return
+    this.#saveObservation({ ...observation, cursor, ...(bootId === undefined ? {} : { bootId }) })
+  }
+
+  /**
+   * Determines the cause of the latest reboot. If the node reboots again in the meantime, the analysis is repeated,
+   * because the journal contains both reboots.
+   */
+  async #analyzeUntilDone(): Promise<void> {
+    while (this.#unexplainedBoot !== undefined && !this.#closing.signal.aborted) {
+      const { bootedMs } = this.#unexplainedBoot.seen
+      const isSameBoot = () => this.#unexplainedBoot?.seen.bootedMs === bootedMs
+      const detectedBoot = this.#buildDetectedBoot(this.#unexplainedBoot)
+      const reboots = await this.#analyzeReboots(
+        () => (isSameBoot() ? this.#buildDetectedBoot(this.#unexplainedBoot as UnexplainedBoot) : detectedBoot),
+        JOURNAL_WAIT_MS,
+      )
+      if (this.#closing.signal.aborted || !isSameBoot()) continue
+      this.#recordReboots(reboots)
+    }
+  }
+
+  #recordReboots(reboots: readonly RebootRecord[]): void {
+    const { seen: observation } = this.#unexplainedBoot as UnexplainedBoot
+    this.#unexplainedBoot = undefined
+    for (const reboot of reboots) this.#deps.tails.addReboot(reboot)
+    // The node's status is stored in the same transaction as the reboot causes, so that each reboot is reported once.
+    this.#saveObservation(observation)
+    this.#deps.tails.flush()
+    const { host } = this
+    for (const { verdict, atMs } of reboots) {
+      const report = { ...this.key, verdict, atMs, severity: getRebootSeverity(verdict) }
+      this.#deps.rebootCallbacks.rebooted({ ...report, host })
+    }
+  }
+
+  async #analyzeReboots(detectedBoot: () => DetectedBoot, timeoutMs: number): Promise<readonly RebootRecord[]> {
+    const { watch, journals } = this.#cluster
+    const investigation = {
+      begun: detectedBoot,
+      watch: journals ? watch : undefined,
+      clockSkewS: this.#clockSkewS,
+      retryTimeoutMs: timeoutMs,
+    }
+    return (await investigateReboots(this.#deps, investigation, this.#closing.signal)) ?? []
+  }
+
+  #buildDetectedBoot({ seen: observation, peers }: UnexplainedBoot): DetectedBoot {
+    const before = this.#unexplainedBoot === undefined ? undefined : this.#lastObservation
+    const { host } = this
+    return {
+      ...this.key,
+      bootedMs: observation.bootedMs,
+      peers,
+      host,
+      bootId: observation.bootId,
+      kernel: observation.kernel,
+      before,
+    }
+  }
+}
+
+/**
+ * Extracts the boot data from the status that a node reports about itself. Returns undefined if it has not reported one
+ * yet.
+ */
+function toNodeObservation(key: NodeKey, view: NodeView | undefined): NodeObservation | undefined {
+  const nodeStatus = view?.own
+  if (view === undefined || nodeStatus === undefined) return undefined
+  const { uptimeS, kernel, bootId } = nodeStatus.value
+  const lrm = view.ha?.value.lrms.find(({ node }) => node === key.node)
+  return {
+    cluster: key.cluster,
+    node: key.node,
+    bootedMs: nodeStatus.at.wallMs - uptimeS * 1000,
+    seenMs: nodeStatus.at.wallMs,
+    uptimeS,
+    kernel,
+    bootId,
+    ...(lrm === undefined || lrm.dead ? {} : { haActive: isLrmWatchdogActive(lrm) }),
+  }
+}
+
+/**
+ * Reports whether a node's local resource manager (LRM) has its watchdog open. An idle LRM has closed it and does not
+ * fence itself. An LRM in maintenance keeps it open until its services have moved, which only some versions report.
+ */
+function isLrmWatchdogActive({ state, watchdog }: LrmStatus): boolean {
+  if (watchdog === 'unknown' && state.startsWith('maintenance')) return true
+  return watchdog === 'active' || state === 'active' || state === 'lost_agent_lock'
+}
+
+/** The tolerance for comparing boot times. Uptime is reported in whole seconds, and requests take time. */
+const BOOT_TIME_TOLERANCE_MS = 60_000
+
+/** Reports whether the given reboot started the boot in which the node was observed. */
+function matchesObservedBoot(reboot: RebootRecord, observation: NodeObservation): boolean {
+  if (reboot.bootId !== undefined && observation.bootId !== undefined) return reboot.bootId === observation.bootId
+  return Math.abs(reboot.atMs - observation.bootedMs) <= BOOT_TIME_TOLERANCE_MS
+}

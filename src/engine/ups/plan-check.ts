@@ -1,0 +1,225 @@
+import { formatDurationText, formatList, guestTitle } from '../../core/format.ts'
+import { findUpsUnitPolicy, getStatusReading, hasFreshStatus } from '../../core/queries/supply.ts'
+import type { PowerPlanCluster } from '../../core/state/features/ups-observation.ts'
+import type { State } from '../../core/state/types.ts'
+import type { UpsHostPolicy, UpsPolicy } from '../../core/state/ups-policy.ts'
+import { UPS_PROBLEMS } from '../../core/ups/battery/units.ts'
+import { runningGuestsOfHost } from '../../core/ups/guests/progress.ts'
+import { computeRestartMethods, listPlanRisks, type PlanRisk, type RestartMethod } from '../../core/ups/risks.ts'
+import { estimateHostShutdown } from '../../core/ups/timing/budget.ts'
+import type { Clock } from '../../ports/clock.ts'
+import type { ClusterWatch } from '../../ports/cluster.ts'
+import type { NodeShell } from '../../ports/node-shell.ts'
+import type { PlanCheckResult, UpsWatch } from '../../ports/ups.ts'
+
+export type UpsPlanCheckDeps = {
+  readonly clock: Clock
+  readonly state: () => State
+  readonly ups: () => UpsWatch | undefined
+  readonly watches: () => readonly ClusterWatch[]
+  readonly shells: () => readonly NodeShell[]
+  /** Rereads the cluster and its privileges, and feeds both to the core. */
+  readonly refresh: (watch: ClusterWatch) => Promise<void>
+}
+
+/**
+ * Checks each step of the power failure plan against the real UPSes, APIs, shells and devices, without changing
+ * anything.
+ */
+export async function checkPowerFailurePlan(deps: UpsPlanCheckDeps): Promise<readonly PlanCheckResult[]> {
+  const { ups: policy } = deps.state().policy
+  if (policy === undefined) return []
+  await Promise.all(deps.watches().map((watch) => deps.refresh(watch)))
+  const units = policy.units.flatMap(({ name }) => checkUps(deps, policy, name))
+  const clusters = deps.watches().flatMap((watch) => checkCluster(deps.state(), policy, watch))
+  const risks = listPlanRisks(deps.state(), policy)
+  const hosts = await Promise.all(policy.hosts.map((hostPlan) => checkHost(deps, policy, hostPlan, risks)))
+  return [...units, ...clusters, ...hosts.flat()]
+}
+
+function checkUps({ state, clock, ups }: UpsPlanCheckDeps, policy: UpsPolicy, name: string): PlanCheckResult[] {
+  const unit = findUpsUnitPolicy(policy, name)
+  const upsStatus = state().upsNow[name]
+  const results: PlanCheckResult[] = []
+  if (unit === undefined || !hasFreshStatus(state(), unit, clock.now())) {
+    results.push(failedResult(name, upsStatus?.reading.sentence ?? 'It has not responded yet.'))
+  } else {
+    const { status = [], chargePercent, runtimeMs } = upsStatus?.heard ?? {}
+    const batteryDetails = [
+      ...(chargePercent === undefined ? [] : [`${Math.round(chargePercent)} % charge`]),
+      ...(runtimeMs === undefined ? [] : [`${formatDurationText(runtimeMs)} of runtime left`]),
+    ]
+    results.push(okResult(name, `It is responding: ${[status.join(' '), ...batteryDetails].join(', ')}.`))
+    if (runtimeMs === undefined) {
+      results.push(
+        hintResult(
+          name,
+          'The UPS does not report its remaining runtime, so shutdown stages will be triggered only by time and charge.',
+        ),
+      )
+    }
+  }
+  const statusReading = getStatusReading(upsStatus)
+  for (const { holds, say } of [UPS_PROBLEMS.bypass, UPS_PROBLEMS.off]) {
+    if (statusReading !== undefined && holds(statusReading))
+      results.push(failedResult(name, `It ${say(statusReading)}.`))
+  }
+  const logins = Object.entries(ups()?.logins(name) ?? {})
+  const refused = logins.find(([, { refused }]) => refused !== undefined)?.[1].refused
+  const loggedInHosts = logins.filter(([, login]) => login.held).map(([host]) => host)
+  if (refused !== undefined) results.push(failedResult(name, refused))
+  else if (logins.length === 0) {
+    results.push(
+      hintResult(
+        name,
+        'No login is configured, so the NUT primary will not wait for any host before it cuts the power.',
+      ),
+    )
+  } else if (loggedInHosts.length < logins.length)
+    results.push(failedResult(name, 'The watchdog’s upsd login is missing for at least one host.'))
+  else
+    results.push(okResult(name, `The NUT primary will wait for ${formatList(loggedInHosts)} before it cuts the power.`))
+  return results
+}
+
+function checkCluster(state: State, policy: UpsPolicy, watch: ClusterWatch): PlanCheckResult[] {
+  const { cluster } = watch
+  const site = state.powerSites[cluster]
+  const poweredHosts = policy.hosts.filter(({ host }) => site?.nodes.some((node) => node.host === host))
+  if (site === undefined || !site.trusted) {
+    return [failedResult(cluster, 'No node with quorum has recently reported which guests are running.')]
+  }
+  const guests = poweredHosts.flatMap(({ host }) => runningGuestsOfHost(state, host))
+  const lockedGuests = guests
+    .filter(({ guest }) => guest.locked)
+    .map(({ guest }) => guestTitle(guest.name, guest.guest))
+  return [
+    okResult(
+      cluster,
+      `The cluster has quorum; ${guests.length} ${guests.length === 1 ? 'guest is' : 'guests are'} running on hosts with a UPS.`,
+    ),
+    ...(lockedGuests.length === 0
+      ? []
+      : [hintResult(cluster, `${formatList(lockedGuests)} cannot be shut down while locked.`)]),
+    ...checkPrivileges(site),
+    ...checkHa(site),
+  ]
+}
+
+function checkPrivileges({ cluster, lacks }: PowerPlanCluster): PlanCheckResult[] {
+  if (lacks === undefined) return [failedResult(cluster, 'Could not query the API token’s privileges.')]
+  if (lacks.length === 0) return [okResult(cluster, 'The API token is allowed to shut down guests and nodes.')]
+  return lacks.map(({ for: purpose, sentence }) =>
+    (purpose === 'ceph' ? hintResult : failedResult)(cluster, `For ${purpose}: ${sentence}.`),
+  )
+}
+
+function checkHa({ cluster, ha }: PowerPlanCluster): PlanCheckResult[] {
+  if (ha.quiet) return [okResult(cluster, 'HA manages no resources, so no node will fence itself.')]
+  const resourcesText = ha.services.length === 0 ? 'no resources' : formatList(ha.services.map(({ sid }) => sid))
+  if (ha.way === 'none')
+    return [hintResult(cluster, `HA (${resourcesText}) stays armed: ${ha.why ?? 'it cannot be disarmed'}.`)]
+  const haActionText =
+    ha.way === 'disarm'
+      ? 'will be disarmed'
+      : 'will be set to ignored, which leaves the watchdogs active for another ten minutes,'
+  return [
+    okResult(
+      cluster,
+      `HA (${resourcesText}) ${haActionText} before the first node shuts down, and armed again afterwards.`,
+    ),
+  ]
+}
+
+async function checkHost(
+  deps: UpsPlanCheckDeps,
+  policy: UpsPolicy,
+  hostPlan: UpsHostPolicy,
+  risks: readonly PlanRisk[],
+): Promise<PlanCheckResult[]> {
+  const state = deps.state()
+  const { host } = hostPlan
+  const { guests, guestsMs, nodeMs, learned } = estimateHostShutdown(state, policy, hostPlan)
+  const guestsText =
+    guests === 0 ? '' : `${formatDurationText(guestsMs)} for ${guests} ${guests === 1 ? 'guest' : 'guests'} and `
+  const sourceLabel = learned ? 'measured' : 'configured, not measured yet'
+  const hostRisks = risks.filter(({ subject }) => subject === host)
+  const restartMethod = computeRestartMethods(policy, state.policy.hosts, Object.values(state.powerSites)).get(host)
+  return [
+    ...(await Promise.all(hostPlan.shutdownBy.map((method) => checkShutdownMethod(deps, host, method)))),
+    ...hostPlan.startBy.flatMap((method) => checkStartMethod(state, hostPlan, method, restartMethod)),
+    okResult(host, `Shutdown takes ${guestsText}${formatDurationText(nodeMs)} for the node (${sourceLabel}).`),
+    ...hostRisks.map(({ grave, sentence }) => (grave ? failedResult : hintResult)(host, sentence)),
+  ]
+}
+
+async function checkShutdownMethod(
+  deps: UpsPlanCheckDeps,
+  host: string,
+  method: 'api' | 'ssh',
+): Promise<PlanCheckResult> {
+  const site = Object.values(deps.state().powerSites).find(({ nodes }) => nodes.some((node) => node.host === host))
+  const node = site?.nodes.find((candidate) => candidate.host === host)
+  if (site === undefined || node === undefined)
+    return failedResult(host, 'It is not a node of any known Proxmox cluster.')
+  if (method === 'ssh') {
+    const shell = deps.shells().find((candidate) => candidate.cluster === site.cluster && candidate.reaches(node.node))
+    if (shell === undefined) return failedResult(host, 'SSH is not configured for this host.')
+    const inspection = await shell.inspect(node.node)
+    return inspection.ok
+      ? okResult(host, 'It is reachable over SSH.')
+      : failedResult(host, `SSH: ${inspection.sentence}`)
+  }
+  const watch = deps.watches().find(({ cluster }) => cluster === site.cluster)
+  const nodeEndpoint = watch?.endpoints().find((endpoint) => endpoint.node === node.node)
+  if (!node.online) return failedResult(host, `It is offline in cluster ${site.cluster}.`)
+  if (nodeEndpoint === undefined)
+    return hintResult(host, 'It has no API endpoint configured, so another node will forward the shutdown command.')
+  return nodeEndpoint.ok
+    ? okResult(host, 'Its API is responding.')
+    : failedResult(host, nodeEndpoint.lastError?.sentence ?? 'Its API is not responding.')
+}
+
+/**
+ * Checks one method of starting a host after a power failure. Problems that would prevent the start are not returned
+ * here, because they are reported as risks of the power failure plan.
+ */
+function checkStartMethod(
+  state: State,
+  { host, mac }: UpsHostPolicy,
+  method: UpsHostPolicy['startBy'][number],
+  restartMethod: RestartMethod | undefined,
+): PlanCheckResult[] {
+  if (method === 'firmware') return []
+  if (method === 'wake') {
+    const caveat = 'only a real shutdown can prove that this works'
+    if (mac !== undefined)
+      return [okResult(host, `The watchdog will wake it with a Wake-on-LAN packet to ${mac}; ${caveat}.`)]
+    if (restartMethod?.by !== 'node') return []
+    const nodes = Object.values(state.powerSites).flatMap((site) => site.nodes)
+    const isWakeable = nodes.find((node) => node.host === host)?.wakeable === true
+    if (isWakeable) return [okResult(host, `A running node of its cluster will wake it; ${caveat}.`)]
+    return [hintResult(host, 'Proxmox may not know its MAC address for Wake-on-LAN. Set `mac` to be sure.')]
+  }
+  const refs = state.policy.hosts.find(({ name }) => name === host)?.levels[0] ?? []
+  return refs.map(({ device, outlet }) => {
+    const deviceStatus = state.devicesNow[device]
+    if (deviceStatus?.reachable !== true) return failedResult(host, `Its power device ${device} is not responding.`)
+    return okResult(
+      host,
+      `Outlet ${outlet} of ${device} is ${deviceStatus.readings[outlet]?.state ?? 'reachable'} and can be used to start it.`,
+    )
+  })
+}
+
+function okResult(subject: string, sentence: string): PlanCheckResult {
+  return { about: subject, result: 'ok', sentence }
+}
+
+function hintResult(subject: string, sentence: string): PlanCheckResult {
+  return { about: subject, result: 'hint', sentence }
+}
+
+function failedResult(subject: string, sentence: string): PlanCheckResult {
+  return { about: subject, result: 'failed', sentence }
+}

@@ -1,0 +1,52 @@
+import type { Context, Hono } from 'hono'
+import { HTTP_ACCESS_RULES, type SocketRoute } from '../../api/access.ts'
+import type { Route } from '../../api/route.ts'
+import { ROUTES } from '../../api/routes.ts'
+import { isRecord, parseJson } from '../../core/json.ts'
+import { errorResponse, validateInput } from '../responses.ts'
+import { type AuthContext, checkCsrfToken, identifyVisitor, loginRequiredResponse } from './visitor.ts'
+
+/**
+ * Exposes the Unix socket's routes on the HTTP port to authorized callers. Requests are forwarded to the socket's app,
+ * so the two cannot diverge.
+ */
+export function addSocketRoutes(app: Hono, socketApp: Hono, auth: AuthContext): void {
+  const forwardRead = (context: Context) => {
+    const visitor = identifyVisitor(context, auth)
+    return visitor.canReadRestricted
+      ? socketApp.fetch(context.req.raw, context.env)
+      : loginRequiredResponse(context, visitor)
+  }
+  const forwardWrite = async (context: Context, route: Route, asks: string | undefined) => {
+    // Read the body before checking the login, so that a session that ends during a slow upload is rejected. A
+    // truncated body is rejected too.
+    const text = await context.req.text().catch(() => undefined)
+    const visitor = identifyVisitor(context, auth)
+    const { identity, by } = visitor
+    if (identity === undefined) return loginRequiredResponse(context, visitor)
+    if (!visitor.mayAct)
+      return errorResponse(context, 'forbidden', `${identity.name} is a viewer; only operators can make changes.`)
+    const refusal = checkCsrfToken(context, visitor)
+    if (refusal !== undefined) return refusal
+    const payload = text === undefined ? undefined : parseJson(text || '{}')
+    if (!isRecord(payload)) return errorResponse(context, 'bad-request', 'The body is not a JSON object.')
+    if (asks !== undefined) {
+      const checked = route.body && validateInput(route.body, payload)
+      if (checked?.ok === false) return errorResponse(context, 'bad-request', checked.sentence)
+      auth.access.record(`${by} requested ${asks}${formatAuditDetails(checked?.value)}.`)
+    }
+    const body = JSON.stringify(asks === undefined ? { ...payload, by } : payload)
+    return socketApp.fetch(new Request(context.req.url, { method: 'POST', body }), context.env)
+  }
+  for (const [name, { needs, asks }] of Object.entries(HTTP_ACCESS_RULES)) {
+    const route = ROUTES[name as SocketRoute]
+    if (needs === 'viewer') app.get(route.path, forwardRead)
+    if (needs === 'operator') app.post(route.path, (context) => forwardWrite(context, route, asks))
+  }
+}
+
+/** Formats the fields of a body for an audit event, such as ` (ups rack, command beeper.mute)`. */
+function formatAuditDetails(body: unknown): string {
+  const details = Object.entries(body ?? {}).map(([key, value]) => `${key} ${value}`)
+  return details.length === 0 ? '' : ` (${details.join(', ')})`
+}

@@ -1,0 +1,168 @@
+import type { AlertSeverity, AlertUpdate } from '../../core/alert-catalog/types.ts'
+import { computeFingerprint } from '../../core/alerts/fingerprint.ts'
+import { redactSecretEncodings } from '../../io/process/last-output-line.ts'
+import { bodyTooLargeMessage } from '../responses.ts'
+import { parseSeverityOrDefault, truncateWithEllipsis } from './conversion.ts'
+import type { HookCall, HookContext, OversizedBody } from './hook.ts'
+
+const MAX_TEXT_LENGTH = 2000
+const MAX_TITLE_LENGTH = 200
+const HOUR_MS = 3_600_000
+
+const SECRET_NAME_PATTERN =
+  '(?:pass(?:word|wd|phrase)?|secret|token|api[-_]?key|private[-_]?key|credentials?|authorization|cookie)'
+/**
+ * Matches common names for secrets together with their values, such as `"password": "..."`, `token=...` or `--password
+ * ...`.
+ */
+const NAMED_SECRET = new RegExp(
+  `(${SECRET_NAME_PATTERN}["']?\\s*[:=]\\s*|--?${SECRET_NAME_PATTERN}\\s+)` +
+    `(?:"(?:[^"\\\\\\n]|\\\\.)*"?|'[^'\\n]*'?|(?:(?:bearer|basic)\\s+)?[^\\s"'&,;}]+)`,
+  'gi',
+)
+const PEM_KEY_PATTERN = /-----BEGIN [^-]*KEY-----[^-]*(?:-----END[^-]*-----)?/g
+const URL_PASSWORD = /(:\/\/[^\s/:@]*:)[^\s/@]+@/g
+
+/**
+ * A request, or part of one, that could not be parsed. `senderRetries` is true if the sender will retry the request, in
+ * which case the failure is reported only once per hour.
+ */
+export type UnreadableRequest = {
+  readonly hook: 'alertmanager' | 'proxmox' | 'generic'
+  readonly why: string
+  readonly text: string
+  readonly senderRetries: boolean
+}
+
+/**
+ * Returns an alert that forwards an unparsable payload as text, because its sender was authorized and may never send it
+ * again. The client's credentials and any value that is named like a secret are redacted.
+ */
+export function unreadableRequestAlert(
+  { hook, why, text, senderRetries }: UnreadableRequest,
+  call: HookCall,
+  nowMs: number,
+): AlertUpdate {
+  const redactedText = redactSecrets(text, call)
+  const title = extractTitle(redactedText)
+  const labels = { alertname: 'HookCallUnreadable', hook, ...(title === '' ? {} : { title }) }
+  const headline = title === '' ? `A request to the ${hook} hook could not be read` : title
+  return {
+    kind: 'alert',
+    source: hook,
+    status: 'notice',
+    fingerprint: computeFingerprint({ ...labels, text: redactedText }),
+    labels,
+    annotations: {
+      summary:
+        title === '' ? headline : `${headline} (from a request to the ${hook} hook that could not be fully read)`,
+      description: truncateWithEllipsis(
+        [`${why}.`, redactedText].filter((part) => part !== '').join('\n'),
+        MAX_TEXT_LENGTH,
+      ),
+    },
+    severity: extractSeverity(redactedText),
+    startsMs: senderRetries ? startOfHour(nowMs) : nowMs,
+  }
+}
+
+/**
+ * Rounds a time down to the hour. Notifications with the same start time are deduplicated, so using the rounded time
+ * limits them to one per hour.
+ */
+function startOfHour(nowMs: number): number {
+  return Math.floor(nowMs / HOUR_MS) * HOUR_MS || nowMs
+}
+
+function redactSecrets(text: string, { authorization = '', token = '' }: HookCall): string {
+  const credentials = authorization.replace(/^\w+ +/, '')
+  const userAndPassword = /^basic /i.test(authorization) ? Buffer.from(credentials, 'base64').toString('utf8') : ''
+  const secrets = [credentials, token, userAndPassword, userAndPassword.slice(userAndPassword.indexOf(':') + 1)].filter(
+    (secret) => secret !== '',
+  )
+  // Only the start of the text is scanned. It is long enough for the excerpt that is shown, and short enough not to
+  // block the event loop.
+  return redactSecretEncodings(text.slice(0, 8 * MAX_TEXT_LENGTH), secrets)
+    .replace(PEM_KEY_PATTERN, '***')
+    .replace(NAMED_SECRET, '$1***')
+    .replace(URL_PASSWORD, '$1***@')
+    .toWellFormed()
+    .replace(/[^\P{C}\n]+/gu, ' ')
+    .trim()
+}
+
+/** Extracts the title from an unparsable payload, or falls back to its first line of text. */
+function extractTitle(text: string): string {
+  const explicitTitle = /["']?(?:title|subject|summary)["']?\s*[:=]\s*["']([^"\n]+)/i.exec(text)?.[1]
+  const line = text.split('\n').find((candidate) => /\p{L}/u.test(candidate)) ?? ''
+  return truncateWithEllipsis((explicitTitle ?? line).trim(), MAX_TITLE_LENGTH)
+}
+
+/**
+ * Extracts the severity from an unparsable payload. It is at least `warning`, because the unread part may be important.
+ */
+function extractSeverity(text: string): AlertSeverity {
+  const severityText = /severity["']?\s*[:=]\s*["']?([A-Za-z]+)/i.exec(text)?.[1]
+  const severity = parseSeverityOrDefault(severityText)
+  return severity === 'info' ? 'warning' : severity
+}
+
+const OVERSIZED_BODY_ADVICE: Readonly<Record<UnreadableRequest['hook'], string>> = {
+  alertmanager:
+    'Raise hooks.maxBodyBytes in the watchdog’s configuration, or make Alertmanager’s groups smaller (group_by). ' +
+    'You can also limit the number of alerts per group with max_alerts in its webhook_configs.',
+  proxmox: 'Raise hooks.maxBodyBytes in the watchdog’s configuration.',
+  generic: 'Raise hooks.maxBodyBytes in the watchdog’s configuration, or send fewer alerts at once.',
+}
+
+/** Reports whether whole alerts were lost, as opposed to only the ends of long strings. */
+export function wereAlertsDropped({ skipped = 1 }: OversizedBody, accepted: number): boolean {
+  return skipped > 0 || accepted === 0
+}
+
+/** Describes the size of an oversized body, and how much of it was accepted or dropped. */
+export function describeOversizedBody(oversized: OversizedBody, accepted: number): string {
+  const size = bodyTooLargeMessage(oversized.size, oversized.maxBytes)
+  if (accepted === 0) return `${size}: no alert could be read from the truncated body.`
+  const lossText = wereAlertsDropped(oversized, accepted)
+    ? `${oversized.skipped ?? 'others'} ${oversized.skipped === 1 ? 'was' : 'were'} dropped`
+    : 'long values were truncated'
+  return `${size}: ${accepted} of its alerts ${accepted === 1 ? 'was' : 'were'} accepted, and ${lossText}.`
+}
+
+/**
+ * Returns an alert about an oversized body, because the sender may never retry and its responses may go unread. If
+ * `senderRetries` is true, the sender keeps retrying, so one notice per hour is enough.
+ */
+export function oversizedBodyAlert(
+  { hook, senderRetries }: Pick<UnreadableRequest, 'hook' | 'senderRetries'>,
+  oversized: OversizedBody,
+  accepted: number,
+  { call, nowMs }: HookContext,
+): AlertUpdate {
+  const { from = 'unknown', agent } = call
+  const labels = { alertname: 'HookCallUnreadable', hook, title: 'The body is too large', sender: from }
+  const sender = agent === undefined ? from : `${from} (${agent})`
+  const isLost = wereAlertsDropped(oversized, accepted)
+  const retryNote = senderRetries
+    ? 'The group will be sent again, but will still be too large unless you change the configuration.'
+    : 'The missing alerts will not be sent again.'
+  return {
+    kind: 'alert',
+    source: hook,
+    status: 'notice',
+    fingerprint: computeFingerprint(labels),
+    labels,
+    annotations: {
+      summary: `${isLost ? 'Alerts were dropped' : 'Alert text was truncated'}: ${from} sent an oversized request to the ${hook} hook`,
+      description: [
+        `Sent by ${sender}.`,
+        describeOversizedBody(oversized, accepted),
+        ...(isLost ? [retryNote] : []),
+        OVERSIZED_BODY_ADVICE[hook],
+      ].join(' '),
+    },
+    severity: isLost ? 'critical' : 'warning',
+    startsMs: senderRetries ? startOfHour(nowMs) : nowMs,
+  }
+}

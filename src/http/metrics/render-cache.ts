@@ -1,0 +1,32 @@
+/** Output that renders faster than this is not cached. */
+const MIN_RENDER_MS = 20
+/** The cache lifetime, as a multiple of the render time. */
+const CACHE_FACTOR = 4
+/** The cache time is capped, because the process may have been suspended while it was rendering. */
+const MAX_CACHE_MS = 5_000
+
+/**
+ * Caches the result of a slow render function, so that frequent scrapes cannot starve the probe loop on the same
+ * thread. At most a fifth of the time is spent rendering.
+ */
+export function cacheSlowRender(render: () => string, nowMs: () => number): () => string {
+  let cachedText: string | undefined
+  let expiresMs = 0
+  return () => {
+    const startedMs = nowMs()
+    if (cachedText !== undefined && startedMs < expiresMs) return cachedText
+    const text = render()
+    const endedMs = nowMs()
+    const renderMs = endedMs - startedMs
+    cachedText = undefined
+    if (renderMs < MIN_RENDER_MS) return text
+    const ttlMs = Math.min(MAX_CACHE_MS, CACHE_FACTOR * renderMs)
+    cachedText = text
+    expiresMs = endedMs + ttlMs
+    // Release the text when it expires, because it may be many megabytes.
+    setTimeout(() => {
+      if (cachedText === text) cachedText = undefined
+    }, ttlMs).unref()
+    return text
+  }
+}

@@ -1,0 +1,275 @@
+import { getGuestSystem } from '../../world/cluster/guest-system.ts'
+import { fnvHash } from '../../world/cluster/journal.ts'
+import { simulateByteCounter } from '../../world/cluster/load.ts'
+import type { ServiceView } from '../../world/cluster/types.ts'
+import { buildGuestView, buildHaView, type GuestView } from '../../world/cluster/view.ts'
+import type { Guest } from '../../world/index.ts'
+import { type ApiCall, isVersion9, type RouteHandler } from './api-call.ts'
+import { hasPrivilege } from './auth.ts'
+import { cpuUsage, toFlag } from './cluster-handlers.ts'
+import { PveHttpError } from './http-error.ts'
+
+const PRESSURE_METRICS = ['cpusome', 'cpufull', 'iosome', 'iofull', 'memorysome', 'memoryfull'] as const
+
+/**
+ * Returns a guest's entry in `/cluster/resources`. If the guest's node has stopped reporting, the entry contains only
+ * the fields that come from the configuration.
+ */
+export function buildGuestRow(
+  call: ApiCall,
+  view: GuestView,
+  services: readonly ServiceView[],
+): Record<string, unknown> {
+  const { guest, status } = view
+  const service = services.find((candidate) => candidate.guest === guest.id)
+  const row = {
+    id: guest.id,
+    type: guest.type,
+    vmid: guest.vmid,
+    node: view.node,
+    status: getRunState(view),
+    ...tagsField(guest),
+    ...(guest.lock === undefined ? {} : { lock: guest.lock }),
+    ...(service === undefined ? {} : { hastate: service.state }),
+  }
+  if (status === 'unknown') return row
+  return { ...row, name: guest.name, template: toFlag(guest.template), ...usageFields(call, view), maxcpu: guest.cores }
+}
+
+/** pvestatd reports QEMU's run state in place of `running`, unless QEMU does not respond. */
+function getRunState({ guest, status }: GuestView): string {
+  const halted = status === 'running' ? getGuestSystem(guest).halted : undefined
+  return halted === undefined || halted === 'blocked' ? status : halted
+}
+
+const CONTAINER_DISK_BYTES = 8 * 1024 ** 3
+
+function usageFields(call: ApiCall, { guest, status, asOfMs }: GuestView) {
+  const isRunning = status === 'running'
+  const uptime = isRunning ? call.wall.toDurationSeconds(asOfMs - guest.sinceMs) : 0
+  const busyS = isRunning
+    ? call.wall.toDurationSeconds((getGuestSystem(guest).frozen?.sinceMs ?? asOfMs) - guest.sinceMs)
+    : 0
+  return {
+    uptime,
+    cpu: isRunning ? cpuUsage(call, guest.id) / 4 : 0,
+    mem: isRunning ? Math.floor(guest.memoryBytes / 2) : 0,
+    maxmem: guest.memoryBytes,
+    disk:
+      isRunning && guest.type === 'lxc' ? Math.ceil(CONTAINER_DISK_BYTES * (guest.diskFull === true ? 0.97 : 0.2)) : 0,
+    maxdisk: guest.type === 'lxc' ? CONTAINER_DISK_BYTES : 0,
+    netin: isRunning ? simulateByteCounter(`${guest.id}/in`, uptime) : 0,
+    netout: isRunning ? simulateByteCounter(`${guest.id}/out`, busyS) : 0,
+    diskread: isRunning ? simulateByteCounter(`${guest.id}/read`, busyS) : 0,
+    diskwrite: isRunning ? simulateByteCounter(`${guest.id}/write`, busyS) : 0,
+    ...(isVersion9(call) ? { memhost: isRunning ? Math.floor(guest.memoryBytes / 2) : 0 } : {}),
+  }
+}
+
+function tagsField(guest: Guest) {
+  return guest.tags.length === 0 ? {} : { tags: guest.tags.join(';') }
+}
+
+/** Lists the guests of one type that the cluster file system assigns to this node. */
+export const listNodeGuests = (type: 'qemu' | 'lxc'): RouteHandler => {
+  return (call) => {
+    const { world, cluster, node } = call
+    return cluster.guests.flatMap((guest) => {
+      const view = buildGuestView(world, node, guest)
+      if (
+        guest.type !== type ||
+        view.node !== node.name ||
+        !hasPrivilege(call.caller, `/vms/${guest.vmid}`, 'VM.Audit')
+      ) {
+        return []
+      }
+      return [
+        { ...guestStatusFields(call, view), ...(call.parameters.full === '1' ? qemuMonitorFields(call, view) : {}) },
+      ]
+    })
+  }
+}
+
+function guestStatusFields(call: ApiCall, view: GuestView): Record<string, unknown> {
+  const { guest } = view
+  const isRunning = view.status === 'running'
+  const { mem, ...rest } = usageFields(call, view)
+  const pressures = isVersion9(call) ? Object.fromEntries(PRESSURE_METRICS.map((name) => [`pressure${name}`, 0])) : {}
+  return {
+    vmid: guest.vmid,
+    name: guest.name,
+    status: view.status,
+    cpus: guest.cores,
+    ...rest,
+    mem,
+    ...pressures,
+    ...tagsField(guest),
+    ...(guest.lock === undefined ? {} : { lock: guest.lock }),
+    ...(guest.template ? { template: 1 } : {}),
+    ...(isRunning ? { pid: 200 + guest.vmid + 1000 * getGuestSystem(guest).processCount } : {}),
+    ...(guest.type === 'lxc' ? { type: 'lxc', swap: 0, maxswap: 536_870_912 } : {}),
+  }
+}
+
+/** Returns the guest named in the path. Throws if it is not on this node. */
+export function requireLocalGuest(call: ApiCall, type: 'qemu' | 'lxc'): GuestView {
+  const { world, cluster, node, parameters } = call
+  const guest = cluster.guests.find((candidate) => candidate.type === type && `${candidate.vmid}` === parameters.vmid)
+  const view = guest === undefined ? undefined : buildGuestView(world, node, guest)
+  if (view === undefined || view.node !== node.name) {
+    const folder = type === 'qemu' ? 'qemu-server' : 'lxc'
+    const file = `nodes/${node.name}/${folder}/${parameters.vmid}.conf`
+    throw new PveHttpError(500, `Configuration file '${file}' does not exist`)
+  }
+  return view
+}
+
+export const guestStatusHandler = (type: 'qemu' | 'lxc'): RouteHandler => {
+  return (call) => {
+    const view = requireLocalGuest(call, type)
+    const { guest } = view
+    const service = buildHaView(call.world, call.cluster, call.node).services.find(
+      (candidate) => candidate.guest === guest.id,
+    )
+    const ha = service === undefined ? { managed: 0 } : { managed: 1, state: service.state }
+    const row = { ...guestStatusFields(call, view), ha }
+    if (type === 'lxc') return row
+    return { ...row, ...(guest.agent ? { agent: 1 } : {}), ...qemuMonitorFields(call, view) }
+  }
+}
+
+/**
+ * Returns the fields that `vmstatus` gets from QEMU. If QEMU does not respond, `qmpstatus` repeats `status`
+ * (PVE/QemuServer.pm).
+ */
+function qemuMonitorFields({ world }: ApiCall, { guest, status }: GuestView) {
+  const { halted, frozen, bootedMs } = getGuestSystem(guest)
+  if (status !== 'running' || halted === 'blocked') return { qmpstatus: status }
+  const freeBytes = Math.floor(guest.memoryBytes / 2)
+  const totalBytes = guest.memoryBytes
+  const ballooninfo = {
+    actual: totalBytes,
+    max_mem: totalBytes,
+    total_mem: totalBytes,
+    free_mem: freeBytes,
+    mem_swapped_in: 0,
+    mem_swapped_out: 0,
+    minor_page_faults: (frozen?.sinceMs ?? world.nowMs) - bootedMs,
+  }
+  return {
+    qmpstatus: halted ?? status,
+    balloon: totalBytes,
+    ballooninfo,
+    freemem: freeBytes,
+    'running-machine': 'pc-i440fx-11.0+pve0',
+    'running-qemu': '11.0.1',
+    'proxmox-support': {},
+  }
+}
+
+const PASSTHROUGH_CONFIG = { qemu: { hostpci0: '0000:01:00' }, lxc: { mp0: '/srv/media,mp=/media' } }
+
+export function diskVolumeId({ storage, vmid }: Guest): string {
+  return `${storage}:${vmid}/vm-${vmid}-disk-0.raw`
+}
+
+/** Returns a guest's configuration. As in Proxmox, unset options are omitted and some numbers are strings. */
+export const guestConfigHandler = (type: 'qemu' | 'lxc'): RouteHandler => {
+  return (call) => {
+    const { guest } = requireLocalGuest(call, type)
+    const memoryMiB = Math.round(guest.memoryBytes / 1024 ** 2)
+    const common = {
+      digest: configDigest(guest),
+      [type === 'lxc' ? 'rootfs' : 'scsi0']: `${diskVolumeId(guest)},size=8G`,
+      ...(guest.passthrough ? PASSTHROUGH_CONFIG[type] : {}),
+      ...(guest.mapping === undefined ? {} : { hostpci1: `mapping=${guest.mapping}` }),
+      ...(guest.onboot ? { onboot: 1 } : {}),
+      ...(guest.startup === undefined ? {} : { startup: guest.startup }),
+      ...tagsField(guest),
+      ...(guest.lock === undefined ? {} : { lock: guest.lock }),
+      ...(guest.template ? { template: 1 } : {}),
+    }
+    if (type === 'lxc') {
+      const ip = guest.addresses[0]
+      const net0 = `name=eth0,bridge=${guest.bridge},hwaddr=${guestMacAddress(guest)},ip=${ip === undefined ? 'dhcp' : `${ip}/24`},type=veth`
+      return { ...common, hostname: guest.name, arch: 'amd64', ostype: 'debian', memory: memoryMiB, net0, swap: 512 }
+    }
+    const { pending, os } = getGuestSystem(guest)
+    // Without `current=1`, Proxmox shows pending values as if they were in effect.
+    const { watchdog } = pending === undefined || call.parameters.current === '1' ? guest : pending
+    return {
+      ...common,
+      name: guest.name,
+      kvm: 0,
+      boot: ' ',
+      cores: guest.cores,
+      memory: `${memoryMiB}`,
+      meta: `creation-qemu=7.2.22,ctime=${call.wall.s(guest.createdMs)}`,
+      smbios1: `uuid=${deterministicUuid(guest, 'smbios')}`,
+      vmgenid: deterministicUuid(guest, 'vmgenid'),
+      net0: `virtio=${guestMacAddress(guest)},bridge=${guest.bridge}`,
+      ...(guest.agent ? { agent: '1' } : {}),
+      ...(watchdog === undefined ? {} : { watchdog }),
+      ...(os === 'mswindows' ? { ostype: 'win11' } : {}),
+    }
+  }
+}
+
+/** Returns the VM if its agent is available, like `assert_agent_available` in PVE/QemuServer/Agent.pm. */
+export function requireGuestAgent(call: ApiCall): Guest {
+  const view = requireLocalGuest(call, 'qemu')
+  const { guest } = view
+  if (!guest.agent) throw new PveHttpError(500, 'No QEMU guest agent configured')
+  if (view.status !== 'running') throw new PveHttpError(500, `VM ${guest.vmid} is not running`)
+  const { agent, frozen, halted } = getGuestSystem(guest)
+  if (agent === 'stopped' || frozen || halted) throw new PveHttpError(500, 'QEMU guest agent is not running')
+  return guest
+}
+
+/** Returns the network addresses that the guest agent reports. Throws if the agent is not available. */
+export const listAgentInterfaces: RouteHandler = (call) => {
+  const guest = requireGuestAgent(call)
+  const toAddressEntry = (ip: string) => ({ 'ip-address': ip, 'ip-address-type': ipAddressFamily(ip), prefix: 24 })
+  return {
+    result: [
+      { name: 'lo', 'hardware-address': '00:00:00:00:00:00', 'ip-addresses': [toAddressEntry('127.0.0.1')] },
+      {
+        name: 'eth0',
+        'hardware-address': guestMacAddress(guest).toLowerCase(),
+        'ip-addresses': guest.addresses.map(toAddressEntry),
+      },
+    ],
+  }
+}
+
+export const listContainerInterfaces: RouteHandler = (call) => {
+  const view = requireLocalGuest(call, 'lxc')
+  if (view.status !== 'running') return null
+  const rows = [{ name: 'lo', hwaddr: '00:00:00:00:00:00', inet: '127.0.0.1/8' }]
+  const [ip] = view.guest.addresses
+  const eth0 = {
+    name: 'eth0',
+    hwaddr: guestMacAddress(view.guest).toLowerCase(),
+    ...(ip === undefined ? {} : { inet: `${ip}/24` }),
+  }
+  return [...rows, eth0]
+}
+
+function ipAddressFamily(ip: string): 'ipv4' | 'ipv6' {
+  return ip.includes(':') ? 'ipv6' : 'ipv4'
+}
+
+function guestMacAddress(guest: Guest): string {
+  const tail = fnvHash(guest.id).toString(16).toUpperCase().padStart(8, '0').slice(0, 6)
+  return `BC:24:11:${tail.match(/../g)?.join(':')}`
+}
+
+function configDigest(guest: Guest): string {
+  const parts = Array.from({ length: 5 }, (_, index) => fnvHash(`${guest.id}/${guest.lock}/${guest.tags}/${index}`))
+  return parts.map((part) => part.toString(16).padStart(8, '0')).join('')
+}
+
+export function deterministicUuid(guest: Guest, seed: string): string {
+  const hex = [0, 1, 2, 3].map((part) => fnvHash(`${guest.id}/${seed}/${part}`).toString(16).padStart(8, '0')).join('')
+  return hex.replace(/^(.{8})(.{4})(.{4})(.{4})(.{12})$/, '$1-$2-$3-$4-$5')
+}

@@ -1,0 +1,250 @@
+import { armHa, disarmHa } from '../../world/cluster/disarm.ts'
+import type { LrmMode, LrmView, ServiceView } from '../../world/cluster/types.ts'
+import { buildHaView } from '../../world/cluster/view.ts'
+import { type ApiCall, isVersion9, type RouteHandler } from './api-call.ts'
+import { toFlag } from './cluster-handlers.ts'
+import { noQuorumError, PveHttpError } from './http-error.ts'
+
+/** An LRM or master timestamp older than this is reported as `old timestamp - dead?` (PVE/API2/HA/Status.pm). */
+const STALE_AFTER_SECONDS = 30
+/** A timestamp that is more than this far in the future is reported as time drift. */
+const MAX_DRIFT_SECONDS = 2
+const SERVICE_LIMITS = { max_restart: 1, max_relocate: 1 }
+
+export const getCurrentHaStatus: RouteHandler = (call) => {
+  const { world, cluster, node, wall } = call
+  const haView = buildHaView(world, cluster, node)
+  const quorum = {
+    id: 'quorum',
+    type: 'quorum',
+    node: node.name,
+    quorate: toFlag(node.quorate),
+    status: node.quorate ? 'OK' : 'No quorum on node!',
+  }
+  const items: object[] = [quorum]
+  if (haView.master !== undefined) {
+    const { armed, mode } = cluster.ha
+    const disarmSuffix = armed === 'armed' ? '' : ` - ${armed}, resource mode: ${mode}`
+    const status = `${haView.master} (${timestampStatus(call, haView.masterTimestampMs)}, ${wall.words(haView.masterTimestampMs)})${disarmSuffix}`
+    items.push({
+      id: 'master',
+      type: 'master',
+      node: haView.master,
+      status,
+      timestamp: wall.s(haView.masterTimestampMs),
+    })
+  }
+  if (hasFencingStatus(call)) items.push(fencingStatusEntry(call))
+  if (cluster.ha.services.length > 0) {
+    for (const clusterNode of cluster.nodes)
+      items.push(lrmStatusEntry(call, clusterNode.name, haView.lrms[clusterNode.name]))
+  }
+  for (const service of haView.services) items.push(serviceStatusEntry(call, service))
+  return items
+}
+
+/**
+ * Reports whether the HA status includes a fencing entry. pve-ha-manager 5.1.3 added that entry together with the
+ * `disarm-ha` command.
+ */
+function hasFencingStatus(call: ApiCall): boolean {
+  return isVersion9(call) && call.cluster.disarmsHa
+}
+
+/**
+ * Returns the status entry of an HA service. The HA manager drops a service once it is `ignored`, so only its
+ * configuration is reported. While HA is disarmed in `ignore` mode, the HA manager keeps the service states and only
+ * the displayed state changes.
+ */
+function serviceStatusEntry(call: ApiCall, { sid, node, state, requested }: ServiceView) {
+  const { armed, mode } = call.cluster.ha
+  const isSuspended = armed !== 'armed' && mode === 'ignore'
+  const crmState = isSuspended && state === 'ignored' && requested !== 'ignored' ? requested : state
+  const displayedState = isSuspended ? 'ignore' : requested === 'ignored' ? 'ignored' : crmState
+  return {
+    id: `service:${sid}`,
+    type: 'service',
+    sid,
+    node,
+    state: displayedState,
+    ...(crmState === 'ignored' ? {} : { crm_state: crmState }),
+    request_state: requested,
+    status: `${sid} (${node}, ${displayedState})`,
+    ...SERVICE_LIMITS,
+    ...(isVersion9(call) ? { failback: 1 } : {}),
+  }
+}
+
+/**
+ * Returns the HA status entry of a node's local resource manager (LRM). The watchdog state appears only in the status
+ * text, and is not always accurate.
+ */
+function lrmStatusEntry(call: ApiCall, name: string, lrm: LrmView | undefined) {
+  const { wall } = call
+  const stampMs = lrm?.timestampMs ?? 0
+  const freshness = timestampStatus(call, stampMs)
+  const state = lrm?.state ?? 'unknown'
+  const mode = reportedLrmMode(call, lrm?.mode)
+  const isPersistentMode = mode === 'maintenance' || mode === 'disarm'
+  const activeState =
+    mode === 'active' ? (state === 'wait_for_agent_lock' && !hasActiveServices(call, name) ? 'idle' : state) : ''
+  const stateText =
+    freshness === 'active' ? activeState || `${mode} mode` : isPersistentMode ? `${mode} mode` : freshness
+  const isWatchdogActive = freshness === 'active' && (state === 'active' || state === 'maintenance')
+  const watchdog = isWatchdogActive ? 'active' : mode === 'disarm' ? 'released' : 'standby'
+  const statusText = hasFencingStatus(call) ? `${stateText}, watchdog ${watchdog}` : stateText
+  return {
+    id: `lrm:${name}`,
+    type: 'lrm',
+    node: name,
+    status: `${name} (${statusText}, ${wall.words(stampMs)})`,
+    timestamp: wall.s(stampMs),
+  }
+}
+
+/**
+ * Returns the mode that a local resource manager (LRM) last reported, except that `active` becomes `disarm` while HA is
+ * disarmed.
+ */
+function reportedLrmMode({ cluster }: ApiCall, storedMode: LrmMode = 'active'): LrmMode | 'disarm' {
+  return storedMode === 'active' && cluster.ha.armed !== 'armed' ? 'disarm' : storedMode
+}
+
+function hasActiveServices({ cluster }: ApiCall, name: string): boolean {
+  const inactiveStates = ['stopped', 'freeze', 'error', 'ignored']
+  return cluster.ha.services.some(({ node, state }) => node === name && !inactiveStates.includes(state))
+}
+
+function timestampStatus(
+  { world, wall }: ApiCall,
+  stampMs: number,
+): 'active' | 'old timestamp - dead?' | 'detected time drift!' {
+  const ageS = wall.s(world.nowMs) - wall.s(stampMs)
+  if (ageS > STALE_AFTER_SECONDS) return 'old timestamp - dead?'
+  return ageS < -MAX_DRIFT_SECONDS ? 'detected time drift!' : 'active'
+}
+
+function fencingStatusEntry({ cluster, node }: ApiCall) {
+  const { armed, mode, services, master } = cluster.ha
+  const state = armed === 'armed' && services.length === 0 ? 'standby' : armed
+  const watchdogState = { armed: 'active', standby: 'standby', disarming: 'active', disarmed: 'released' }[state]
+  const modeSuffix = mode === undefined ? '' : `, resource mode: ${mode}`
+  const status = `${state}${modeSuffix} (CRM watchdog ${watchdogState})`
+  const item = { id: 'fencing', type: 'fencing', node: master ?? node.name, status, 'armed-state': state }
+  return mode === undefined ? item : { ...item, resource_mode: mode }
+}
+
+export const getHaManagerStatus: RouteHandler = (call) => {
+  const { world, cluster, node, wall } = call
+  const haView = buildHaView(world, cluster, node)
+  const { armed, mode: disarmMode } = cluster.ha
+  const managedServices = haView.services.filter(
+    ({ state, requested }) => state !== 'ignored' || requested !== 'ignored',
+  )
+  const services = managedServices.map(({ sid, node: nodeName, state }) => {
+    return [
+      sid,
+      { node: nodeName, state, uid: `${sid}/${nodeName}`, ...(state === 'started' ? { running: 1 } : {}) },
+    ] as const
+  })
+  const lrms = Object.entries(haView.lrms).map(([name, { state, mode, timestampMs }]) => {
+    return [name, { state, mode: reportedLrmMode(call, mode), results: {}, timestamp: wall.s(timestampMs) }] as const
+  })
+  const maintenanceRequests = cluster.nodes
+    .filter(({ maintenance }) => maintenance)
+    .map(({ name }) => [name, { maintenance: 1 }])
+  return {
+    // `quorate` is a string here, although other routes return a number.
+    quorum: { node: node.name, quorate: `${toFlag(node.quorate)}` },
+    manager_status: {
+      ...(haView.master === undefined ? {} : { master_node: haView.master }),
+      service_status: Object.fromEntries(services),
+      node_status: haView.nodeStates,
+      ...(maintenanceRequests.length === 0 ? {} : { node_request: Object.fromEntries(maintenanceRequests) }),
+      timestamp: wall.s(haView.masterTimestampMs),
+      ...(armed === 'armed' ? {} : { disarm: { mode: disarmMode, state: armed } }),
+    },
+    lrm_status: Object.fromEntries(lrms),
+  }
+}
+
+export const listHaResources: RouteHandler = (call) => {
+  const groups = isVersion9(call) ? [] : normalizeHaRules(call)
+  return call.cluster.ha.services.map(({ sid, requested, guest }) => {
+    const digest = 'afe27bda764ace826e8f8789c1dfcd616b4558e9'
+    const group = groups.find(({ sids }) => sids.includes(sid))?.name
+    const { maxRelocate } = call.cluster.guests.find(({ id }) => id === guest) ?? {}
+    return { sid, type: sid.split(':')[0], state: requested, digest, group, max_relocate: maxRelocate }
+  })
+}
+
+/**
+ * Changes the requested state of an HA resource. The HA manager applies the change in its next iteration, but the
+ * node's local resource manager does not release its lock until much later.
+ */
+export const setHaResource: RouteHandler = ({ cluster, node, parameters, delays }) => {
+  const service = cluster.ha.services.find(({ sid }) => sid === parameters.sid)
+  if (!node.quorate) throw noQuorumError(delays.lockMs)
+  if (service === undefined) throw new PveHttpError(500, `no such resource '${parameters.sid}'`)
+  const { state } = parameters
+  if (state !== undefined) service.requested = REQUESTED_STATE_ALIASES[state as keyof typeof REQUESTED_STATE_ALIASES]
+  return null
+}
+
+const REQUESTED_STATE_ALIASES = {
+  started: 'started',
+  enabled: 'started',
+  stopped: 'stopped',
+  disabled: 'disabled',
+  ignored: 'ignored',
+} as const
+
+/** Returns the cluster's HA rules in a common form, from which both rule and group responses are built. */
+function normalizeHaRules({ cluster }: ApiCall) {
+  return cluster.haRules.map(({ vmids, nodes, strict, affinity }, index) => ({
+    name: `rule${index + 1}`,
+    sids: cluster.ha.services.map(({ sid }) => sid).filter((sid) => vmids.includes(Number(sid.split(':')[1]))),
+    nodes:
+      nodes &&
+      Object.entries(nodes)
+        .map((entry) => entry.join(':'))
+        .join(),
+    strict: toFlag(strict === true),
+    affinity,
+  }))
+}
+
+/** Proxmox VE 9 replaced HA groups with rules, so each version supports only one of the two routes. */
+export const listHaRules: RouteHandler = (call) => {
+  if (!isVersion9(call)) throw new PveHttpError(501, "Method 'GET /cluster/ha/rules' not implemented")
+  return normalizeHaRules(call).map(({ name, sids, nodes, strict, affinity }) => ({
+    ...{ rule: name, resources: sids.join() },
+    ...(nodes === undefined ? { type: 'resource-affinity', affinity } : { type: 'node-affinity', nodes, strict }),
+  }))
+}
+export const listHaGroups: RouteHandler = (call) => {
+  if (isVersion9(call)) throw new PveHttpError(500, 'cannot index groups: ha groups have been migrated to rules')
+  return normalizeHaRules(call).map(({ name, nodes, strict }) => ({
+    type: 'group',
+    group: name,
+    restricted: strict,
+    nodes,
+  }))
+}
+
+export const handleDisarmHa: RouteHandler = (call) => {
+  const { world, cluster, node, parameters, delays } = call
+  if (!hasFencingStatus(call)) throw new PveHttpError(501, "Method 'POST /cluster/ha/status/disarm-ha' not implemented")
+  if (!node.quorate) throw noQuorumError(delays.lockMs)
+  // This call only queues a command for the HA manager, which ignores it if HA is already disarmed.
+  disarmHa(world, cluster, parameters['resource-mode'] === 'ignore' ? 'ignore' : 'freeze')
+  return null
+}
+
+export const handleArmHa: RouteHandler = (call) => {
+  const { world, cluster, node, delays } = call
+  if (!hasFencingStatus(call)) throw new PveHttpError(501, "Method 'POST /cluster/ha/status/arm-ha' not implemented")
+  if (!node.quorate) throw noQuorumError(delays.lockMs)
+  armHa(world, cluster)
+  return null
+}

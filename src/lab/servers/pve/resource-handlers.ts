@@ -1,0 +1,77 @@
+import {
+  isStillListedAsAvailable,
+  isStorageActive,
+  isStorageEnabled,
+  storageUsedBytes,
+} from '../../world/cluster/storage.ts'
+import { buildGuestView, buildHaView, buildNodeView } from '../../world/cluster/view.ts'
+import type { ApiCall, RouteHandler } from './api-call.ts'
+import { hasPrivilege } from './auth.ts'
+import { buildNodeRow, toFlag } from './cluster-handlers.ts'
+import { buildGuestRow } from './guest-handlers.ts'
+
+/** Lists all resources that the caller may see. An isolated node keeps reporting the last state that it received. */
+export const listResources: RouteHandler = (call) => {
+  const { type } = call.parameters
+  const includesType = (kind: string) => type === undefined || type === kind
+  return [
+    ...(includesType('vm') ? guestResources(call) : []),
+    ...(includesType('node') ? call.cluster.nodes.map(({ name }) => visibleNodeRow(call, name)) : []),
+    ...(includesType('storage') ? storageResources(call) : []),
+    ...(includesType('sdn') ? networkResources(call) : []),
+  ]
+}
+
+function guestResources(call: ApiCall): object[] {
+  const { world, cluster, node, caller } = call
+  const { services } = buildHaView(world, cluster, node)
+  return cluster.guests.flatMap((guest) =>
+    hasPrivilege(caller, `/vms/${guest.vmid}`, 'VM.Audit')
+      ? [buildGuestRow(call, buildGuestView(world, node, guest), services)]
+      : [],
+  )
+}
+
+function visibleNodeRow(call: ApiCall, name: string): object {
+  const row = buildNodeRow(call, name)
+  if (hasPrivilege(call.caller, `/nodes/${name}`, 'Sys.Audit')) return row
+  const { type, id, node, status } = row
+  return { type, id, node, status }
+}
+
+function storageResources(call: ApiCall): object[] {
+  const { world, cluster, node: viewer, caller } = call
+  const { members } = buildNodeView(world, cluster, viewer)
+  return cluster.storages.flatMap((storage) => {
+    if (storage.disabled) return []
+    if (!hasPrivilege(caller, `/storage/${storage.name}`, 'Datastore.Audit', 'Datastore.AllocateSpace')) return []
+    const nodes = cluster.nodes.filter(({ name }) => isStorageEnabled(storage, name))
+    return nodes.map((node) => {
+      const isMember = members.includes(node.name)
+      const active = isStorageActive(world, storage, node) || isStillListedAsAvailable(world, storage, node)
+      const row = {
+        type: 'storage',
+        id: `storage/${node.name}/${storage.name}`,
+        storage: storage.name,
+        node: node.name,
+        // The storage of an offline node keeps the last status that the node reported.
+        status: !isMember || active ? 'available' : 'unknown',
+        shared: toFlag(storage.shared),
+        plugintype: storage.type,
+        content: storage.content,
+      }
+      return isMember && !active ? row : { ...row, disk: storageUsedBytes(storage), maxdisk: storage.totalBytes }
+    })
+  })
+}
+
+function networkResources({ cluster }: ApiCall): object[] {
+  return cluster.nodes.map(({ name }) => ({
+    type: 'network',
+    'network-type': 'zone',
+    id: `network/${name}/zone/localnetwork`,
+    network: 'localnetwork',
+    node: name,
+    status: 'ok',
+  }))
+}

@@ -1,0 +1,22 @@
+import { X509Certificate } from 'node:crypto'
+import { LAB_CERTIFICATE } from '../certificate.ts'
+import { LAB_DATASTORE, LAB_NAMESPACE } from '../pbs/routes.ts'
+import type { RouteHandler } from './api-call.ts'
+import { hasPrivilege } from './auth.ts'
+
+/**
+ * Lists the storage configuration. A Backup Server storage has a placeholder address, so only the certificate
+ * fingerprint identifies the server.
+ */
+export const listStorages: RouteHandler = ({ cluster, caller, parameters }) =>
+  cluster.storages
+    .filter(({ name }) => hasPrivilege(caller, `/storage/${name}`, 'Datastore.Audit', 'Datastore.AllocateSpace'))
+    .filter(({ type }) => (parameters.type ?? type) === type)
+    .map(({ name, type, content, shared, servedBy }) => ({
+      ...{ storage: name, type, content, server: servedBy },
+      ...(shared && { shared: 1 }),
+      ...(type === 'pbs' && {
+        ...{ server: 'pbs.invalid', datastore: LAB_DATASTORE, namespace: LAB_NAMESPACE, username: 'backup@pbs' },
+        fingerprint: new X509Certificate(LAB_CERTIFICATE).fingerprint256.toLowerCase(),
+      }),
+    }))

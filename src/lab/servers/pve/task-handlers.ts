@@ -1,0 +1,158 @@
+import type { Task } from '../../world/cluster/types.ts'
+import { type ApiCall, ResultWithFields, type RouteHandler } from './api-call.ts'
+import { hasPrivilege } from './auth.ts'
+import { runBackupJobs } from './backup-jobs.ts'
+import { PveHttpError } from './http-error.ts'
+
+/** Returns a task's UPID, such as `UPID:pve3:000000A5:0004C75B:6B0094B1:qmstart:103:root@pam:`. */
+export function formatUpid({ wall }: ApiCall, task: Task): string {
+  const start = wall.s(task.startMs)
+  const parts = [taskPid(task), taskProcessStart(task), start].map((part) =>
+    part.toString(16).toUpperCase().padStart(8, '0'),
+  )
+  return `UPID:${task.node}:${parts.join(':')}:${task.type}:${task.id}:${task.user}:`
+}
+
+function taskPid(task: Task): number {
+  return 0xa0 + task.serial
+}
+
+function taskProcessStart(task: Task): number {
+  return 300_000 + task.serial
+}
+
+/**
+ * The maximum number of tasks listed per node. Running tasks come first, followed by the newest finished ones
+ * (pve-common, PVE/RESTEnvironment.pm).
+ */
+const MAX_LISTED_TASKS = 25
+
+function recentTasks({ cluster }: ApiCall): readonly Task[] {
+  return cluster.nodes.flatMap(({ name }) => {
+    const tasksOnNode = cluster.tasks.filter(({ node }) => node === name).toReversed()
+    const running = tasksOnNode.filter(({ endMs }) => endMs === undefined)
+    const ended = tasksOnNode
+      .filter(({ endMs }) => endMs !== undefined)
+      .slice(0, Math.max(0, MAX_LISTED_TASKS - running.length))
+    return [...running, ...ended]
+  })
+}
+
+/**
+ * Lists the tasks of all nodes as known to this node. A task that was running when its node left the cluster is still
+ * shown as running.
+ */
+export const listClusterTasks: RouteHandler = (call) => {
+  const { node: viewer } = call
+  runBackupJobs(call)
+  return recentTasks(call).flatMap((task) => {
+    if (!isTaskVisible(call, task)) return []
+    const peer = viewer.peers[task.node]
+    const untilMs = task.node === viewer.name || peer?.member === true ? Number.POSITIVE_INFINITY : (peer?.lostMs ?? 0)
+    if (task.startMs > untilMs) return []
+    const { pid: _pid, pstart: _pstart, ...row } = buildTaskRow(call, task, untilMs)
+    return [{ ...row, saved: '1' }]
+  })
+}
+
+function isTaskVisible({ caller }: ApiCall, task: Task): boolean {
+  return task.user === caller.user || hasPrivilege(caller, `/nodes/${task.node}`, 'Sys.Audit')
+}
+
+function buildTaskRow(call: ApiCall, task: Task, untilMs = Number.POSITIVE_INFINITY) {
+  const { wall } = call
+  const [user, tokenid] = task.user.split('!')
+  const row = {
+    upid: formatUpid(call, task),
+    node: task.node,
+    type: task.type,
+    id: task.id,
+    user,
+    ...(tokenid === undefined ? {} : { tokenid }),
+    starttime: wall.s(task.startMs),
+    pid: taskPid(task),
+    pstart: taskProcessStart(task),
+  }
+  if (task.endMs === undefined || task.endMs > untilMs) return row
+  return { ...row, endtime: wall.s(task.endMs), status: task.status }
+}
+
+export const listNodeTasks: RouteHandler = (call) => {
+  const { cluster, node, parameters, wall } = call
+  const { source = 'archive', since, until, typefilter, userfilter, vmid, statusfilter } = parameters
+  const start = Number(parameters.start ?? 0)
+  const limit = Number(parameters.limit ?? 50)
+  const errorsOnly = /^(1|on|yes|true)$/i.test(parameters.errors ?? '')
+  const rows = [...runBackupJobs(call), ...cluster.tasks].toReversed().filter((task) => {
+    const running = task.endMs === undefined
+    if (task.node !== node.name || !isTaskVisible(call, task)) return false
+    if ((source === 'archive' && running) || (source === 'active' && !running)) return false
+    if (since !== undefined && wall.s(task.startMs) < Number(since)) return false
+    if (until !== undefined && wall.s(task.startMs) > Number(until)) return false
+    if (typefilter !== undefined && task.type !== typefilter) return false
+    if (vmid !== undefined && task.id !== vmid) return false
+    if (userfilter !== undefined && !task.user.includes(userfilter)) return false
+    if (errorsOnly && !running && taskStatusCategory(task) === 'ok') return false
+    return statusfilter === undefined || statusfilter.split(/[,; ]+/).includes(taskStatusCategory(task))
+  })
+  const page = rows.slice(start, start + limit).map((task) => buildTaskRow(call, task))
+  return new ResultWithFields(page, { total: rows.length })
+}
+
+function taskStatusCategory({ status }: Task): string {
+  if (status === undefined) return 'unknown'
+  return status === 'OK' ? 'ok' : status.startsWith('WARNINGS: ') ? 'warning' : 'error'
+}
+
+export const getTaskStatus: RouteHandler = (call) => {
+  const { cluster, node, parameters } = call
+  const task = cluster.tasks.find((candidate) => formatUpid(call, candidate) === parameters.upid)
+  if (task === undefined || task.node !== node.name) throw new PveHttpError(500, 'no such task')
+  const { endtime: _end, status, ...row } = { endtime: 0, status: undefined, ...buildTaskRow(call, task) }
+  if (task.endMs === undefined) return { ...row, status: 'running' }
+  return { ...row, status: 'stopped', exitstatus: status }
+}
+
+/** Returns a task's log. Once the task has ended, the last line gives its exit status. */
+export const getTaskLog: RouteHandler = (call) => {
+  const { cluster, parameters } = call
+  const task = [...cluster.tasks, ...runBackupJobs(call)].find(
+    (candidate) => formatUpid(call, candidate) === parameters.upid,
+  )
+  if (task === undefined) return [{ n: 1, t: 'unable to open file - No such file or directory' }]
+  const { status, lines } = task
+  const exitLine =
+    status === 'OK' ? 'TASK OK' : status?.startsWith('WARNINGS: ') ? `TASK ${status}` : `TASK ERROR: ${status}`
+  const allLines = status === undefined || status === 'unexpected status' ? lines : [...lines, exitLine]
+  const start = Number(parameters.start ?? 0)
+  const limit = Number(parameters.limit ?? 50)
+  return allLines.map((t, index) => ({ n: index + 1, t })).slice(start, limit === 0 ? undefined : start + limit)
+}
+
+export const getClusterLog: RouteHandler = (call) => {
+  const { cluster, node, wall, parameters } = call
+  const entries = cluster.tasks.flatMap((task) => {
+    const tag = task.user === 'root@pam' ? 'pve-ha-lrm' : 'pvedaemon'
+    const upid = formatUpid(call, task)
+    const buildEntry = (atMs: number, msg: string, pri: number, uidOffset: number) => {
+      const uid = `${task.serial * 2 + uidOffset}`
+      return {
+        id: `${uid}:${task.node}`,
+        uid,
+        node: task.node,
+        time: wall.s(atMs),
+        user: task.user,
+        tag,
+        pid: 110,
+        pri,
+        msg,
+      }
+    }
+    const startEntry = buildEntry(task.startMs, `starting task ${upid}`, 6, 0)
+    if (task.endMs === undefined) return [startEntry]
+    return [startEntry, buildEntry(task.endMs, `end task ${upid} ${task.status}`, task.status === 'OK' ? 6 : 3, 1)]
+  })
+  const first = { id: '1:first', uid: '1', node: node.name, time: wall.s(node.bootedMs), user: 'root', tag: 'cluster' }
+  const allEntries = [{ ...first, pid: 70, pri: 6, msg: 'starting cluster log' }, ...entries]
+  return allEntries.toReversed().slice(0, Number(parameters.max ?? 500))
+}

@@ -1,0 +1,72 @@
+import { resumeGuest } from '../../world/cluster/act-on-guest.ts'
+import { getGuestSystem, resetGuest } from '../../world/cluster/guest-system.ts'
+import { guestLockedMessage } from '../../world/cluster/guests.ts'
+import type { RouteHandler } from './api-call.ts'
+import { hasPrivilege } from './auth.ts'
+import { guestConfigHandler, requireLocalGuest } from './guest-handlers.ts'
+import { noQuorumError, PveHttpError } from './http-error.ts'
+import { startTask } from './power-handlers.ts'
+
+// These handlers follow PVE/API2/Qemu.pm of qemu-server 9.2.6. `watchdog` is the only VM option that the lab can
+// change.
+
+export const getPendingVmConfig: RouteHandler = (call) => {
+  const { guest } = requireLocalGuest(call, 'qemu')
+  const { pending } = getGuestSystem(guest)
+  const { watchdog: _, ...otherOptions } = guestConfigHandler('qemu')(call) as Record<string, unknown>
+  const rows = Object.entries(otherOptions).map(([key, value]) => ({ key, value }))
+  if (guest.watchdog === undefined && pending === undefined) return rows
+  const change = pending && (pending.watchdog === undefined ? { delete: 1 } : { pending: pending.watchdog })
+  return [...rows, { key: 'watchdog', value: guest.watchdog, ...change }]
+}
+
+const WATCHDOG_OPTION_PATTERN =
+  /^(?:(?:model=)?(?:i6300esb|ib700)|action=(?:reset|shutdown|poweroff|pause|debug|none))$/
+
+export const setVmConfig: RouteHandler = (call) => {
+  const { watchdog, delete: deleted, vmid } = call.parameters
+  const validationError = (errors: Record<string, string>) =>
+    new PveHttpError(400, 'Parameter verification failed.', { errors })
+  if (watchdog?.split(',').some((part) => !WATCHDOG_OPTION_PATTERN.test(part)))
+    throw validationError({ watchdog: 'invalid format' })
+  if (watchdog === undefined && deleted === undefined) throw new PveHttpError(500, 'no options specified')
+  if (deleted !== undefined && deleted !== 'watchdog') throw validationError({ delete: `unknown option '${deleted}'` })
+  if (deleted !== undefined && watchdog !== undefined) {
+    throw validationError({ delete: "you can't use '-watchdog' and -delete watchdog' at the same time" })
+  }
+  if (!hasPrivilege(call.caller, `/vms/${vmid}`, 'VM.Config.HWType')) {
+    throw new PveHttpError(403, `Permission check failed (/vms/${vmid}, VM.Config.HWType)`)
+  }
+  const { guest } = requireLocalGuest(call, 'qemu')
+  if (guest.lock !== undefined) throw new PveHttpError(500, guestLockedMessage(guest))
+  if (!call.node.quorate) throw noQuorumError(call.delays.lockMs)
+  const system = getGuestSystem(guest)
+  if (!guest.running) guest.watchdog = watchdog
+  system.pending = watchdog === guest.watchdog ? undefined : { watchdog }
+  return null
+}
+
+/** Resets a VM without involving HA. If the VM is locked, the request succeeds and the task fails. */
+export const resetVm: RouteHandler = (call) => {
+  const { guest, status } = requireLocalGuest(call, 'qemu')
+  if (status !== 'running') throw new PveHttpError(500, `VM ${guest.vmid} not running`)
+  if (guest.lock !== undefined) return startTask(call, 'qmreset', `${guest.vmid}`, 0, guestLockedMessage(guest))
+  resetGuest(call.world, call.cluster, guest)
+  return startTask(call, 'qmreset', `${guest.vmid}`, 0)
+}
+
+/** Resumes a VM. The task fails if the VM has any lock other than a backup lock. */
+export const resumeVm: RouteHandler = (call) => {
+  const errors = Object.fromEntries(
+    ['skiplock', 'nocheck']
+      .filter((name) => name in call.parameters)
+      .map((name) => [name, 'Only root may use this option.']),
+  )
+  if (Object.keys(errors).length > 0) throw new PveHttpError(400, 'Parameter verification failed.', { errors })
+  const { guest, status } = requireLocalGuest(call, 'qemu')
+  if (status !== 'running') throw new PveHttpError(500, `VM ${guest.vmid} not running`)
+  const startResumeTask = (endsAs: string) => startTask(call, 'qmresume', `${guest.vmid}`, 0, endsAs)
+  if (guest.lock !== undefined && guest.lock !== 'backup') return startResumeTask(guestLockedMessage(guest))
+  const result = resumeGuest(guest)
+  return startResumeTask(result.ok ? 'OK' : result.sentence)
+}

@@ -1,0 +1,182 @@
+import type { HostState } from '../machines.ts'
+import type { World } from '../types.ts'
+import { logBoot, logShutdownEnd, logShutdownStart } from './boot-log.ts'
+import { appendJournal, beginBoot, currentBoot, endBoot, syncJournal } from './journal.ts'
+import { closeWatchdog } from './lrm.ts'
+import { clearFaultsAtBoot } from './node-health.ts'
+import { scheduleStepAt } from './schedule.ts'
+import type { BootEndReason, Cluster, Node } from './types.ts'
+
+/** The minimum time between the start of a node's kernel and the start of its daemons. */
+const MIN_BOOT_MS = 10_000
+/**
+ * The time from the start of a clean shutdown until the node leaves the cluster. It is capped at three quarters of the
+ * total shutdown time.
+ */
+const GUEST_SHUTDOWN_MS = 15_000
+
+/** Updates each node to reflect its host's boots, clean shutdowns and crashes. */
+export function syncNodesWithHosts(world: World, cluster: Cluster): void {
+  for (const node of cluster.nodes) {
+    const { host } = node
+    if (host.epoch === node.hostEpoch) {
+      if (node.stopping !== undefined) continueShutdown(world, cluster, node)
+      continue
+    }
+    const previousState = node.hostState
+    node.hostState = host.state
+    node.hostEpoch = host.epoch
+    cluster.changed = true
+    applyHostState(world, cluster, node, previousState, host.state)
+  }
+}
+
+function continueShutdown(world: World, cluster: Cluster, node: Node): void {
+  const leaveAtMs = node.host.sinceMs + Math.min(GUEST_SHUTDOWN_MS, node.host.shutdownMs * 0.75)
+  if (world.nowMs < leaveAtMs) scheduleStepAt(world, cluster, leaveAtMs)
+  else leaveCluster(world, cluster, node)
+}
+
+function applyHostState(
+  world: World,
+  cluster: Cluster,
+  node: Node,
+  previousState: HostState,
+  newState: HostState,
+): void {
+  switch (newState) {
+    case 'up':
+      return currentBoot(node)?.endMs === undefined && currentBoot(node) !== undefined
+        ? resumeNode(world, node)
+        : startNode(world, cluster, node)
+    case 'shutting-down':
+      return beginNodeShutdown(world, cluster, node)
+    case 'hung':
+    case 'wedged':
+      // This call has no effect if the host hung while booting, because the Proxmox services were not running yet.
+      return stopResponding(world, node, newState)
+    case 'booting':
+    case 'standby':
+    case 'off':
+      return handleHostDown(world, cluster, node, previousState, newState === 'booting')
+  }
+}
+
+function startNode(world: World, cluster: Cluster, node: Node): void {
+  const { host } = node
+  const startMs = world.nowMs - Math.max(MIN_BOOT_MS, host.bootMs - host.kernelBootMs)
+  beginBoot(cluster, node, startMs)
+  logBoot(world, cluster, node, startMs)
+  clearFaultsAtBoot(node)
+  node.bootedMs = startMs
+  node.leftCleanly = false
+  node.watchdogMuxStopped = false
+  node.runningKernel = node.newestKernel
+  markRunning(world, node)
+}
+
+/** Resumes a node whose host has recovered from a hang without rebooting. */
+function resumeNode(world: World, node: Node): void {
+  node.lrm.watchdogUnfedSinceMs = undefined
+  node.lrm.fenceCountdownStep = 0
+  markRunning(world, node)
+}
+
+function markRunning(world: World, node: Node): void {
+  node.running = true
+  node.lrm.mode = 'active'
+  node.lrm.timestampMs = world.nowMs
+  // A node that has just started has not yet received messages from any other node.
+  for (const peer of Object.values(node.peers)) Object.assign(peer, { heard: false, member: false })
+}
+
+/** Marks a hung node as not running. Its guests freeze with it, and nothing is written to the journal. */
+function stopResponding(world: World, node: Node, state: 'hung' | 'wedged'): void {
+  node.stopping = undefined
+  if (!node.running) return
+  markNotRunning(world, node)
+  // The kernel is still running but the watchdog is no longer fed, so it will reset the node.
+  if (state === 'wedged' && node.lrm.state === 'active') node.lrm.watchdogUnfedSinceMs ??= world.nowMs
+}
+
+function markNotRunning(world: World, node: Node): void {
+  if (node.quorate) node.lrm.timestampMs = world.nowMs
+  if (node.lrm.state === 'active' && node.quorate) node.lrm.lockMs = world.nowMs
+  node.running = false
+}
+
+/**
+ * Begins a clean shutdown. The guests stop while the node is still a cluster member, and the node's local resource
+ * manager reports the shutdown mode.
+ */
+function beginNodeShutdown(world: World, cluster: Cluster, node: Node): void {
+  const isReboot = node.host.bootAfterShutdown
+  if (!node.running) return
+  logShutdownStart(world, cluster, node, isReboot)
+  node.stopping = isReboot ? 'restart' : 'shutdown'
+  const shouldMigrate = cluster.shutdownPolicy === 'migrate'
+  if (node.quorate) node.lrm.mode = shouldMigrate ? 'maintenance' : node.stopping
+  if (shouldMigrate) evacuateServices(world, cluster, node)
+  else if (isReboot) {
+    for (const service of cluster.ha.services) {
+      if (service.node === node.name && service.state === 'started' && node.quorate) service.state = 'freeze'
+    }
+  }
+  const migratingGuestIds = new Set(
+    cluster.ha.services.filter(({ state }) => state === 'migrate').map(({ guest }) => guest),
+  )
+  for (const guest of cluster.guests) {
+    if (guest.node === node.name && !migratingGuestIds.has(guest.id)) stopGuest(world, guest)
+  }
+}
+
+/** Migrates the node's HA services to another node, if one is available. */
+function evacuateServices(world: World, cluster: Cluster, node: Node): void {
+  const target = cluster.nodes.find((other) => other !== node && other.running && other.quorate && !other.stopping)
+  if (target === undefined || !node.quorate) return
+  for (const service of cluster.ha.services) {
+    if (service.node !== node.name || service.state !== 'started') continue
+    Object.assign(service, { state: 'migrate', target: target.name, sinceMs: world.nowMs })
+  }
+}
+
+/** Releases the node's locks and leaves the cluster cleanly. */
+function leaveCluster(world: World, cluster: Cluster, node: Node): void {
+  if (cluster.ha.master === node.name) {
+    appendJournal(world, cluster, node, 'pve-ha-crm', 'voluntary release CRM lock')
+    cluster.ha.masterReleased = true
+  }
+  closeWatchdog(world, cluster, node)
+  node.stopping = undefined
+  node.leftCleanly = true
+  markNotRunning(world, node)
+  cluster.changed = true
+}
+
+function handleHostDown(world: World, cluster: Cluster, node: Node, previousState: HostState, isReboot: boolean): void {
+  const isClean = previousState === 'shutting-down' && node.hostState !== 'off'
+  const cleanEndReason: BootEndReason = isReboot ? 'clean-reboot' : 'clean-shutdown'
+  if (currentBoot(node)?.endMs === undefined) {
+    if (isClean) {
+      logShutdownEnd(world, cluster, node, isReboot)
+      syncJournal(world, node)
+    }
+    endBoot(world, node, !isClean)
+    node.lastBootEndReason = isClean ? cleanEndReason : 'abrupt'
+  }
+  if (node.running) markNotRunning(world, node)
+  node.stopping = undefined
+  if (!isClean) node.leftCleanly = false
+  const { lrm } = node
+  lrm.state = 'wait_for_agent_lock'
+  lrm.watchdogUnfedSinceMs = undefined
+  lrm.waitingSinceMs = undefined
+  lrm.fenceCountdownStep = 0
+  for (const guest of cluster.guests) if (guest.node === node.name) stopGuest(world, guest)
+}
+
+function stopGuest(world: World, guest: { running: boolean; sinceMs: number; startsAtMs: number | undefined }): void {
+  if (guest.running) guest.sinceMs = world.nowMs
+  guest.running = false
+  guest.startsAtMs = undefined
+}

@@ -1,0 +1,46 @@
+import type { Host, HostState } from './machines.ts'
+import type { World } from './types.ts'
+
+export type SimulatedProbeKind = 'icmp' | 'tcp' | 'banner' | 'http'
+export type SimulatedProbeResult = {
+  readonly says: 'life' | 'silence'
+  readonly proves: 'kernel' | 'userland' | 'none'
+}
+
+const NO_REPLY: SimulatedProbeResult = { says: 'silence', proves: 'none' }
+const KERNEL_REPLY: SimulatedProbeResult = { says: 'life', proves: 'kernel' }
+const USERLAND_REPLY: SimulatedProbeResult = { says: 'life', proves: 'userland' }
+
+/**
+ * Returns the result of probing a host from the watchdog, or from the host `from` if it is given. The watchdog's own
+ * network faults do not affect probes from a host. A host whose user space has hung accepts `banner` and `http`
+ * connections without responding, which proves only that its kernel is running.
+ */
+export function simulateProbe(world: World, host: Host, kind: SimulatedProbeKind, from?: Host): SimulatedProbeResult {
+  const isProberOffline =
+    from === undefined ? world.isWatchdogIsolated : from.isNetworkDown || !isKernelRunning(from.state)
+  if (isProberOffline || host.isNetworkDown) return NO_REPLY
+  switch (host.state) {
+    case 'up':
+      return kind === 'icmp' || kind === 'tcp' ? KERNEL_REPLY : USERLAND_REPLY
+    case 'wedged':
+      return KERNEL_REPLY
+    case 'booting':
+      return kind === 'icmp' && world.nowMs - host.sinceMs >= host.kernelBootMs ? KERNEL_REPLY : NO_REPLY
+    case 'shutting-down':
+      return kind === 'icmp' ? KERNEL_REPLY : NO_REPLY
+    default:
+      return NO_REPLY
+  }
+}
+
+/** Returns the result of probing the gateway, which the watchdog uses to check its own network. */
+export function simulateGatewayProbe(world: World): SimulatedProbeResult {
+  // If the lab has a UPS, the gateway is powered by it.
+  const isGatewayPowered = world.mainsOn || world.upses.some(({ output }) => output)
+  return world.gatewayUp && isGatewayPowered && !world.isWatchdogIsolated ? KERNEL_REPLY : NO_REPLY
+}
+
+function isKernelRunning(state: HostState): boolean {
+  return state === 'up' || state === 'wedged'
+}

@@ -1,0 +1,130 @@
+import { ALERT_SEVERITIES, type AlertSeverity, type HeldEvent } from '../../core/alert-catalog/types.ts'
+import type { AlertRows } from '../../ports/alert-store.ts'
+import type { AlertSql } from './sql.ts'
+import { clampPageSize, decodeAlertEvent, decodeEnum, encodeIds, insertStatement, type Row } from './sql.ts'
+
+const INSERT = insertStatement('held', [
+  'receiver',
+  'group_key',
+  'key',
+  'incident',
+  'kind',
+  'at_ms',
+  'urgency',
+  'why',
+  'held_at_ms',
+  'due_ms',
+])
+const SEVERITIES_BY_URGENCY: readonly AlertSeverity[] = ALERT_SEVERITIES.toReversed()
+
+type GroupId = { readonly receiver: string; readonly group: string }
+
+export function createHeldEventAccessors(
+  sql: AlertSql,
+): Pick<AlertRows, 'hold' | 'dueHeldEvents' | 'removeHeldEvents' | 'hasReceiverEvent'> {
+  return {
+    hold(event) {
+      const { receiver, group, key } = event
+      if (isEventKnown(sql, receiver, key)) return
+      const urgency = SEVERITIES_BY_URGENCY.indexOf(event.severity)
+      const { incident, kind, atMs, why, heldAtMs, dueMs } = event
+      const id = sql.insert(INSERT, receiver, group, key, incident, kind, atMs, urgency, why, heldAtMs, dueMs)
+      sql.run(
+        `insert into held_group (receiver, group_key, urgency, due_ms, first_id) values (?, ?, ?, ?, ?)
+         on conflict do update set urgency = min(urgency, excluded.urgency), due_ms = min(due_ms, excluded.due_ms)`,
+        receiver,
+        group,
+        urgency,
+        dueMs,
+        id,
+      )
+    },
+    dueHeldEvents: (nowMs, limit) => listDueEvents(sql, nowMs, clampPageSize(limit)),
+    removeHeldEvents(ids) {
+      const idsJson = encodeIds(ids)
+      const rows = sql.rows(
+        'select receiver, group_key from held where id in (select value from json_each(?))',
+        idsJson,
+      )
+      const groups = new Map(rows.map((row) => [JSON.stringify([row.receiver, row.group_key]), decodeGroupId(row)]))
+      sql.run('delete from held where id in (select value from json_each(?))', idsJson)
+      for (const group of groups.values()) rebuildGroupRow(sql, group)
+    },
+    hasReceiverEvent: (receiver, key) => isEventKnown(sql, receiver, key),
+  }
+}
+
+function isEventKnown(sql: AlertSql, receiver: string, key: string): boolean {
+  const found =
+    sql.row('select 1 from held where key = ? and receiver = ?', key, receiver) ??
+    sql.row('select 1 from notification_event where key = ? and receiver = ? limit 1', key, receiver)
+  return found !== undefined
+}
+
+/**
+ * Returns up to `limit` postponed alert events that are now due. Events of the same alert group are returned together,
+ * unless that group alone exceeds the limit. Among groups of equal severity, the one that has been due the longest
+ * comes first.
+ */
+function listDueEvents(sql: AlertSql, nowMs: number, limit: number): readonly HeldEvent[] {
+  const events: HeldEvent[] = []
+  for (const group of listDueGroups(sql, nowMs, limit)) {
+    const freeSlots = limit - events.length
+    const rows = listGroupEvents(sql, group, freeSlots + 1)
+    if (rows.length > freeSlots && events.length > 0) break
+    if (rows.length === 0) rebuildGroupRow(sql, group)
+    events.push(...rows.slice(0, freeSlots))
+    if (events.length === limit) break
+  }
+  return events
+}
+
+/**
+ * Returns the alert groups that are due, reading all of them before any is modified. Every group has at least one
+ * event, so `limit` groups are enough to supply `limit` events.
+ */
+function listDueGroups(sql: AlertSql, nowMs: number, limit: number): readonly GroupId[] {
+  return SEVERITIES_BY_URGENCY.flatMap((_, urgency) =>
+    sql.rows(
+      'select receiver, group_key from held_group where urgency = ? and due_ms <= ? order by due_ms, first_id limit ?',
+      urgency,
+      nowMs,
+      limit,
+    ),
+  ).map(decodeGroupId)
+}
+
+function listGroupEvents(sql: AlertSql, { receiver, group }: GroupId, limit: number): HeldEvent[] {
+  return sql
+    .rows('select * from held where receiver = ? and group_key = ? order by id limit ?', receiver, group, limit)
+    .map(decodeHeldEvent)
+}
+
+/** Rebuilds the summary row of a group from its events. */
+function rebuildGroupRow(sql: AlertSql, { receiver, group }: GroupId): void {
+  sql.run('delete from held_group where receiver = ? and group_key = ?', receiver, group)
+  sql.run(
+    `insert into held_group (receiver, group_key, urgency, due_ms, first_id)
+     select receiver, group_key, min(urgency), min(due_ms), min(id) from held
+     where receiver = ? and group_key = ? group by receiver, group_key`,
+    receiver,
+    group,
+  )
+}
+
+function decodeGroupId(row: Row): GroupId {
+  return { receiver: row.receiver as string, group: row.group_key as string }
+}
+
+function decodeHeldEvent(row: Row): HeldEvent {
+  return {
+    ...decodeAlertEvent(row),
+    id: row.id as number,
+    receiver: row.receiver as string,
+    group: row.group_key as string,
+    severity: SEVERITIES_BY_URGENCY[row.urgency as number] ?? 'critical',
+    why: decodeEnum(['group', 'quiet-hours', 'relay'], row.why, 'group'),
+    heldAtMs: row.held_at_ms as number,
+    dueMs: row.due_ms as number,
+  }
+}
