@@ -107,7 +107,7 @@ describe('switching outlets manually', () => {
     const pin = { device: 'strip', deviceId: '8006AF01', model: 'HS300(US)', at: daemon.clock }
     daemon.current = healthySiteState({ pins: { strip: { ...pin, aliases: { '0': 'pve1', '1': 'pve3 server' } } } })
     const sentence =
-      'Outlet strip/1 is called “pve3 server” on the device but is configured for pve2; outlets count from 0.'
+      'Outlet strip/1 is called “pve3 server” on the device but is configured for pve2; outlets are numbered from 0.'
     const status = await start('status').ended
     expect(status.out).toContain(sentence)
     const { code, err } = await start('outlets', 'on', 'pve2', '--yes').ended

@@ -64,8 +64,8 @@ test.each([
 })
 
 test.each([
-  ['hosts: [pve7]', 'no host called pve7'],
-  ['bootGate: { except: [pve7] }', 'no host called pve7'],
+  ['hosts: [pve7]', 'no host named pve7'],
+  ['bootGate: { except: [pve7] }', 'no host named pve7'],
   ['bootGate: { urls: ["https://nas/a b"] }', 'without spaces'],
   ['bootGate: { truenas: ["https://nas/ui/"] }', 'without a path'],
   ['bootGate: { ports: ["nas:70000"] }', 'such as nas:445'],
@@ -78,7 +78,9 @@ test.each([
 })
 
 test('a URL with a login is refused without repeating the password', () => {
-  expect(() => load('nodes: { bootGate: { urls: ["https://me:hunter2@nas/"] } }')).toThrow(/^(?!.*hunter2).*a login/s)
+  expect(() => load('nodes: { bootGate: { urls: ["https://me:hunter2@nas/"] } }')).toThrow(
+    /^(?!.*hunter2).*credentials/s,
+  )
 })
 
 test('`nodes` without any node is refused', () => {

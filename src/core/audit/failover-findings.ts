@@ -11,7 +11,7 @@ export function failoverFindings({ cluster, failover: facts }: AuditedCluster): 
     const scope = { cluster, node: guest.node }
     const prefix = `If ${guest.node} fails, HA`
     if (outcome === 'fails' || outcome === 'no-node') {
-      const sentence = `${prefix} cannot restart ${formatGuestName(guest)}: ${explainFailedFailover(failover)}.`
+      const sentence = `${prefix} will not be able to restart ${formatGuestName(guest)}: ${explainFailedFailover(failover)}.`
       return createFinding('ha-unrecoverable', sentence, suggestFailoverRemedy(failover), scope)
     }
     const risk = reason ?? failover.findLatentRisk?.()

@@ -211,12 +211,12 @@ describe('the configuration', () => {
     [{ pingKey }, 'slug'],
     [{ pingKey, slug: 'Not A Slug' }, 'slug'],
     [{ pingKey, slug: 'a', base: 'ftp://x' }, 'base'],
-    [{ url: 'https://hc-ping.com/inline' }, 'url'],
+    [{ url: 'https://hc-ping.com/hunter2' }, 'url'],
     [{ url, timeout: '0s' }, 'timeout'],
   ])('the Healthchecks settings %j are rejected', (settings, path) => {
     const result = schema.safeParse(settings)
     expect(result.error?.issues[0]?.path.join('.')).toBe(path)
-    expect(JSON.stringify(result.error)).not.toContain('inline')
+    expect(JSON.stringify(result.error)).not.toContain('hunter2')
   })
 
   test('the Healthchecks server defaults to the hosted service', () => {

@@ -182,8 +182,8 @@ export function buildAlertRows(firing: readonly Incident[]): AlertRow[] {
 /** Lists the problems with delivering notifications. They are critical if all configured channels are failing. */
 export function listDeliveryWarnings(summary: AlertingSummary): StatusMessage[] {
   const tone = summary.channels > 0 && summary.failing.length >= summary.channels ? 'critical' : 'warning'
-  // Only known first words are capitalized, so that a server name keeps its spelling.
-  const capitalizeFirstWord = (text: string) =>
-    text.replace(/^(?:nobody|channel|the) /, (word) => word.charAt(0).toUpperCase() + word.slice(1))
-  return listDeliveryProblems(summary).map((text) => ({ tone, sentence: `${capitalizeFirstWord(text)}.` }))
+  return listDeliveryProblems(summary).map((text) => ({
+    tone,
+    sentence: `${text.charAt(0).toUpperCase()}${text.slice(1)}.`,
+  }))
 }
