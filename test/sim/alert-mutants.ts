@@ -49,8 +49,8 @@ export const ALERT_MUTANTS: readonly Mutant[] = [
     name: 'a host that is off on request raises an alert',
     edits: edit(
       'power/managed-elsewhere.ts',
-      'return (takenBy !== undefined && isHostTargeted(host, takenBy)) ||',
-      'return false &&',
+      '(managedTargets !== undefined && isHostTargeted(host, managedTargets)) ||',
+      'false &&',
     ),
     first: 'alerts: a host that is off',
   },
@@ -67,7 +67,7 @@ export const ALERT_MUTANTS: readonly Mutant[] = [
     name: 'a host may boot for ever',
     edits: edit(
       `${OWN}condition.ts`,
-      'if (until === undefined || reached(until, this.now))',
+      'if (until === undefined || isReached(until, this.now))',
       'if (until === undefined)',
     ),
     first: 'alerts: a host that is off',
@@ -106,7 +106,11 @@ export const ALERT_MUTANTS: readonly Mutant[] = [
   },
   {
     name: 'flap damping is off',
-    edits: edit(`${OWN}lifecycle.ts`, 'known.alert.everyTime !== true && isAlertFlapping(context, record)', 'false'),
+    edits: edit(
+      `${OWN}lifecycle.ts`,
+      'registered.alert.everyTime !== true && isAlertFlapping(context, record)',
+      'false',
+    ),
     first: 'alerts: a flapping alert keeps',
   },
   {
@@ -116,7 +120,7 @@ export const ALERT_MUTANTS: readonly Mutant[] = [
   },
   {
     name: 'disabled ignored',
-    edits: edit(`${OWN}update.ts`, 'return state.policy.disabledAlerts?.includes(name) === true', 'return false'),
+    edits: edit(`${OWN}build-update.ts`, 'return state.policy.disabledAlerts?.includes(name) === true', 'return false'),
     first: 'alerts: a disabled alert is',
   },
   {
@@ -130,12 +134,12 @@ export const ALERT_MUTANTS: readonly Mutant[] = [
   },
   {
     name: 'an overdue ON raises no urgent alert',
-    edits: edit(`${OWN}operation-conditions.ts`, 'return leftMs <= 0', 'return false'),
+    edits: edit(`${OWN}operation-conditions.ts`, 'return remainingMs <= 0', 'return false'),
     first: 'alerts: an outlet that is off',
   },
   {
     name: 'a problem reported to an earlier process is resolved by the restart',
-    edits: edit(`${OWN}lifecycle.ts`, 'FLAP_COOLDOWN_MS : known.alert.keepFiringMs', 'FLAP_COOLDOWN_MS : 0'),
+    edits: edit(`${OWN}lifecycle.ts`, 'FLAP_COOLDOWN_MS : registered.alert.keepFiringMs', 'FLAP_COOLDOWN_MS : 0'),
     first: 'alerts: a breadcrumb that cannot',
   },
   {
@@ -160,8 +164,8 @@ export const ALERT_MUTANTS: readonly Mutant[] = [
     name: 'noted after its end',
     edits: edit(
       `${OWN}update-alerts.ts`,
-      '  if (notes !== undefined) append(incoming, notes)\n  if (steps !== undefined) append(incoming, steps.ended)\n',
-      '  if (steps !== undefined) append(incoming, steps.ended)\n  if (notes !== undefined) append(incoming, notes)\n',
+      '  if (notes !== undefined) append(incoming, notes)\n  if (transitions !== undefined) append(incoming, transitions.ended)\n',
+      '  if (transitions !== undefined) append(incoming, transitions.ended)\n  if (notes !== undefined) append(incoming, notes)\n',
     ),
     first: 'alerts: an outage',
   },
@@ -169,8 +173,8 @@ export const ALERT_MUTANTS: readonly Mutant[] = [
     name: 'a steady alert is never evaluated again',
     edits: edit(
       `${OWN}lifecycle.ts`,
-      'return isSame && !condition.hasInputChanged(before, state, record.subject)',
-      'return isSame && condition !== undefined',
+      'return isUnchanged && !condition.hasInputChanged(before, state, record.subject)',
+      'return isUnchanged && condition !== undefined',
     ),
     first: 'alerts: an outage',
   },

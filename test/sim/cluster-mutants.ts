@@ -6,8 +6,8 @@ export const CLUSTER_MUTANTS: readonly Mutant[] = [
     name: 'the view of a node without quorum is trusted',
     edits: edit(
       'cluster/peer-reports.ts',
-      'const heard = quorate.length > 0 ? quorate',
-      'const heard = quorate.length === 0 ? quorate',
+      'quorateViews.length > 0 ? quorateViews',
+      'quorateViews.length === 0 ? quorateViews',
     ),
     first: 'cluster: the view of a',
   },
@@ -16,8 +16,8 @@ export const CLUSTER_MUTANTS: readonly Mutant[] = [
     edits: [
       ...edit(
         'cluster/freshness.ts',
-        'return read !== undefined && elapsedMs',
-        'return read !== undefined || elapsedMs',
+        'return reading !== undefined && elapsedMs',
+        'return reading !== undefined || elapsedMs',
       ),
       ...edit('guards/cluster.ts', 'MAX_CLUSTER_VIEW_AGE_MS = 60_000', 'MAX_CLUSTER_VIEW_AGE_MS = 60_000_000'),
     ],
@@ -26,8 +26,12 @@ export const CLUSTER_MUTANTS: readonly Mutant[] = [
   {
     name: 'the first view is enough, whatever the others say',
     edits: [
-      ...edit('cluster/peer-view.ts', 'viewsDisagree: doubt,', 'viewsDisagree: undefined,'),
-      ...edit('cluster/peer-reports.ts', 'seenBy: heard.filter(', 'seenBy: heard.slice(0, 1).filter('),
+      ...edit('cluster/peer-view.ts', 'viewsDisagree: uncertaintyReason,', 'viewsDisagree: undefined,'),
+      ...edit(
+        'cluster/peer-reports.ts',
+        'seenBy: respondingViews.filter(',
+        'seenBy: respondingViews.slice(0, 1).filter(',
+      ),
     ],
     first: 'cluster: a stale view from',
   },
@@ -51,7 +55,7 @@ export const CLUSTER_MUTANTS: readonly Mutant[] = [
   },
   {
     name: 'a clean stop is forgotten with the node',
-    edits: edit('cluster/peer-view.ts', '!there.has(node)))', 'there.has(node)))'),
+    edits: edit('cluster/peer-view.ts', '!presentNodes.has(node)))', 'presentNodes.has(node)))'),
     first: 'cluster: a node that was',
   },
   {
@@ -65,7 +69,7 @@ export const CLUSTER_MUTANTS: readonly Mutant[] = [
   },
   {
     name: 'nodes that do not see each other are trusted about a third node',
-    edits: edit('cluster/peer-reports.ts', 'heard.every(', 'heard.some('),
+    edits: edit('cluster/peer-reports.ts', 'respondingViews.every(', 'respondingViews.some('),
     first: 'cluster: nothing is cut if',
   },
 ]

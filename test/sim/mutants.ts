@@ -27,7 +27,7 @@ const KEPT: readonly Mutant[] = [
     name: 'no settling',
     edits: edit(
       ON,
-      "{ step: 'settling', nextAt: at, onSentAt: draft.now }",
+      "{ step: 'settling', nextAt: readAt, onSentAt: draft.now }",
       "{ step: 'on', attempts: 0, onSentAt: draft.now }",
     ),
     first: 'a hung host',
@@ -36,8 +36,8 @@ const KEPT: readonly Mutant[] = [
     name: 'the outlet is not read at a restart',
     edits: edit(
       'restart.ts',
-      'const mayLand = out && leg.offCommittedAt !== undefined',
-      'const mayLand = out && false',
+      'const offMayTakeEffect = isInFlight && progress.offCommittedAt !== undefined',
+      'const offMayTakeEffect = isInFlight && false',
     ),
     first: 'after a crash between an',
   },
@@ -69,8 +69,8 @@ const KEPT: readonly Mutant[] = [
       { file: 'power/requests.ts', from: ' || hasRunningCycle(draft.state, request.id)', to: '' },
       {
         file: 'power/arbiter.ts',
-        from: "abortOperation(draft, operation, 'claim-ended', ",
-        to: "draft.put('operations', operation.id, undefined) || (",
+        from: "abortOperation(\n    draft,\n    operation,\n    'claim-ended',",
+        to: "draft.put('operations', operation.id, undefined) || String(",
       },
     ],
     first: 'the outlet is turned on',
@@ -117,19 +117,23 @@ const KEPT: readonly Mutant[] = [
     name: 'hosts in an unknown state do not count towards a storm',
     edits: edit(
       'guards/storm.ts',
-      "=> now?.verdict === 'up' && now.failures === 0",
-      "=> now?.verdict === 'unknown' || (now?.verdict === 'up' && now.failures === 0)",
+      "=> liveState?.verdict === 'up' && liveState.failures === 0",
+      "=> liveState?.verdict === 'unknown' || (liveState?.verdict === 'up' && liveState.failures === 0)",
     ),
     first: 'storm: hosts in an unknown',
   },
   {
     name: 'the identity is not checked at an ON',
-    edits: edit(ON, "  if (leg.identityOk !== true) return issueCommand(draft, operation, index, 'identify')\n", ''),
+    edits: edit(ON, "  if (outlet.identityOk !== true) return issueCommand(draft, operation, index, 'identify')\n", ''),
     first: 'a hung host',
   },
   {
     name: 'the identity is not checked at an OFF after a restart',
-    edits: edit(OFF, "  if (leg.identityOk !== true) return issueCommand(draft, operation, index, 'identify')\n", ''),
+    edits: edit(
+      OFF,
+      "  if (outlet.identityOk !== true) return issueCommand(draft, operation, index, 'identify')\n",
+      '',
+    ),
     first: 'an operator’s cycle that restarts',
   },
   {
@@ -137,8 +141,8 @@ const KEPT: readonly Mutant[] = [
     edits: [
       {
         file: 'operations/results.ts',
-        from: ' || leg?.command !== id || command.epoch !== getMeta(draft.state).epoch',
-        to: ' || leg === undefined',
+        from: ' || progress?.command !== id || command.epoch !== getMeta(draft.state).epoch',
+        to: ' || progress === undefined',
       },
       { file: 'restart.ts', from: "draft.put('commands', id, undefined)", to: 'void id' },
     ],
@@ -163,7 +167,7 @@ const KEPT: readonly Mutant[] = [
     edits: [
       {
         file: 'operations/off-period.ts',
-        from: "if (leg.timerArmed !== 'yes') continue",
+        from: "if (outlet.timerArmed !== 'yes') continue",
         to: 'if (index >= 0) continue',
       },
       {
@@ -178,8 +182,8 @@ const KEPT: readonly Mutant[] = [
     name: 'the off hold uses the wall clock',
     edits: edit(
       'operations/off-period.ts',
-      'if (allOffAt.bootId === draft.now.bootId) return full',
-      "if (allOffAt.bootId === draft.now.bootId) return { ...full, bootId: 'wall' }",
+      'if (allOffAt.bootId === draft.now.bootId) return scheduledEnd',
+      "if (allOffAt.bootId === draft.now.bootId) return { ...scheduledEnd, bootId: 'wall' }",
     ),
     first: 'a wall clock that jumps ahead in the hold',
   },
@@ -208,7 +212,7 @@ const KEPT: readonly Mutant[] = [
     name: 'one good probe clears the lockout',
     edits: edit(
       'recovery/recover.ts',
-      '  if (healthyMs < needMs) return draft.scheduleWakeIn(needMs - healthyMs)\n',
+      '  if (healthyMs < requiredMs) return draft.scheduleWakeIn(requiredMs - healthyMs)\n',
       '',
     ),
     first: 'five cycles',
@@ -237,7 +241,7 @@ const KEPT: readonly Mutant[] = [
     name: 'the last cycle of the budget is refused half way',
     edits: edit(
       'guards/power.ts',
-      "  if (self !== undefined && self.phase !== 'checking') return undefined\n  if (record.lockout",
+      "  if (ownOperation !== undefined && ownOperation.phase !== 'checking') return undefined\n  if (record.lockout",
       '  if (record.lockout',
     ),
     first: 'five cycles',
@@ -251,7 +255,7 @@ const KEPT: readonly Mutant[] = [
     name: 'a confirmed OFF cannot land again',
     edits: edit(
       OFF,
-      'offMayLandUntil: later(draft.now, getSlowestCommandMs(draft, operation.outlets[index] as OutletProgress)),',
+      'offMayLandUntil: addMs(draft.now, getSlowestCommandMs(draft, operation.outlets[index] as OutletProgress)),',
       'offMayLandUntil: undefined,',
     ),
     first: 'a duplicated OFF that lands',
@@ -260,14 +264,14 @@ const KEPT: readonly Mutant[] = [
     name: 'an OFF in flight is forgotten if the operation was rolled back before a restart',
     edits: edit(
       'restart.ts',
-      "const out = leg.step === 'turning-off' || leg.command !== undefined",
-      "const out = leg.step === 'turning-off'",
+      "const isInFlight = progress.step === 'turning-off' || progress.command !== undefined",
+      "const isInFlight = progress.step === 'turning-off'",
     ),
     first: 'the outlet ends up on after',
   },
   {
     name: 'breadcrumbs are ignored',
-    edits: edit('restart.ts', '    else restoreFromBreadcrumb(draft, crumb)\n', ''),
+    edits: edit('restart.ts', '    else restoreFromBreadcrumb(draft, breadcrumb)\n', ''),
     first: 'after the database is lost',
   },
   {
@@ -281,7 +285,7 @@ const KEPT: readonly Mutant[] = [
   },
   {
     name: 'a reply from before the ON ends the boot grace',
-    edits: edit('recovery/recover.ts', '    hasRepliedSincePowerOn(host, record.bootGraceUntil, now) &&\n', ''),
+    edits: edit('recovery/recover.ts', '    hasRepliedSincePowerOn(host, record.bootGraceUntil, liveState) &&\n', ''),
     first: 'an operator’s cycle with a short hold',
   },
   {
@@ -298,8 +302,8 @@ const KEPT: readonly Mutant[] = [
     name: 'a stale poll overrules a command’s reading',
     edits: edit(
       'power/outlets.ts',
-      'identityOk === false ? {} : dropStaleReadings(before.readings, taken)',
-      'identityOk === false ? {} : taken',
+      'identityOk === false ? {} : dropStaleReadings(before.readings, polledReadings)',
+      'identityOk === false ? {} : polledReadings',
     ),
     first: 'a poll that is older',
   },
@@ -312,14 +316,14 @@ const KEPT: readonly Mutant[] = [
     name: 'a hold in 1970 lasts for ever',
     edits: edit(
       'operations/off-period.ts',
-      'return byWall.monoMs < fromStart.monoMs ? byWall : fromStart',
-      'return full',
+      'return endByWallClock.monoMs < endAfterRestart.monoMs ? endByWallClock : endAfterRestart',
+      'return scheduledEnd',
     ),
     first: 'after a reboot into 1970',
   },
   {
     name: 'an abandoned power operation is retried immediately',
-    edits: edit('recovery/recover.ts', '    if (leftMs > 0) return draft.scheduleWakeIn(leftMs)\n', ''),
+    edits: edit('recovery/recover.ts', '    if (remainingMs > 0) return draft.scheduleWakeIn(remainingMs)\n', ''),
     first: 'a power operation that is abandoned repeatedly',
   },
   {
@@ -338,12 +342,12 @@ const KEPT: readonly Mutant[] = [
   },
   {
     name: 'an untouched outlet is turned on with the others',
-    edits: edit(OFF, "leg.offCommittedAt === undefined ? 'on' : 'turning-on'", "'turning-on'"),
+    edits: edit(OFF, "outlet.offCommittedAt === undefined ? 'on' : 'turning-on'", "'turning-on'"),
     first: 'two supplies: a person turns one',
   },
   {
     name: 'an untouched outlet whose device is another one is turned on',
-    edits: edit('operations/results.ts', " && leg.step !== 'on') {", ') {'),
+    edits: edit('operations/results.ts', " && progress.step !== 'on') {", ') {'),
     first: 'two supplies: nothing is turned on',
   },
   {
@@ -369,8 +373,8 @@ const GUARDLESS: readonly Mutant[] = SINGLE_INSTANCE_CODES.map((code) => ({
   name: `no guard ${code}`,
   edits: edit(
     'guards/evaluate.ts',
-    'return found.filter((hold, index) => ',
-    `return found.filter((hold, index) => hold.code !== '${code}' && `,
+    'return applicableHolds.filter((hold, index) => ',
+    `return applicableHolds.filter((hold, index) => hold.code !== '${code}' && `,
   ),
   first: STORY_OF[code] ?? code,
 }))

@@ -12,8 +12,8 @@ const engine = (file: string, from: string, to: string) => edit(`../engine/${fil
 const without = (guard: string) =>
   edit(
     'guards/evaluate.ts',
-    'return found.filter((hold, index) => ',
-    `return found.filter((hold, index) => hold.code !== '${guard}' && `,
+    'return applicableHolds.filter((hold, index) => ',
+    `return applicableHolds.filter((hold, index) => hold.code !== '${guard}' && `,
   )
 
 const MUTANTS: readonly Mutant[] = [
@@ -39,7 +39,7 @@ const MUTANTS: readonly Mutant[] = [
   },
   {
     name: 'a request is acknowledged before it is replicated',
-    edits: engine('engine.ts', 'answer.ok && leadership', 'false && leadership'),
+    edits: engine('engine.ts', 'response.ok && leadership', 'false && leadership'),
     first: 'an acknowledged request outlives two',
   },
   {
@@ -54,7 +54,7 @@ const MUTANTS: readonly Mutant[] = [
   },
   {
     name: 'the successor forgets that an OFF may still leave',
-    edits: edit('pair/decide.ts', 'extendPendingOffDeadlines(after)', 'void 0'),
+    edits: edit('pair/decide.ts', 'extendPendingOffDeadlines(draftAfter)', 'void 0'),
     first: 'an OFF that lands after',
   },
   {
@@ -64,20 +64,20 @@ const MUTANTS: readonly Mutant[] = [
   },
   {
     name: 'the successor does not wait for the former leader’s ON',
-    edits: edit('pair/takeover.ts', 'later(draft.now, leftMs)', 'draft.now'),
+    edits: edit('pair/takeover.ts', 'addMs(draft.now, remainingMs)', 'draft.now'),
     first: 'an isolated leader sends its pending ON',
   },
   {
     name: 'a former leader sends its pending ON immediately',
-    edits: edit('pair/debts.ts', 'isHolding &&', 'false &&'),
+    edits: edit('pair/breadcrumbs.ts', 'isInOffPhase &&', 'false &&'),
     first: 'an isolated leader sends its pending ON',
   },
   {
     name: 'a former leader sends its pending ON again after a restart',
     edits: engine(
-      'pair/debts.ts',
-      'this.mayBeLate.delete(operation)\n    this.#parts.breadcrumbs.remove(operation)',
-      'this.mayBeLate.delete(operation)',
+      'pair/pending-power-ons.ts',
+      'this.offMayBeInFlight.delete(operation)\n    this.#deps.breadcrumbs.remove(operation)',
+      'this.offMayBeInFlight.delete(operation)',
     ),
     first: 'an isolated leader sends its pending ON',
   },
@@ -88,7 +88,7 @@ const MUTANTS: readonly Mutant[] = [
   },
   {
     name: 'a late OFF is mistaken for a manual one',
-    edits: edit('pair/debts.ts', 'known.mayBeLate ||', ''),
+    edits: edit('pair/breadcrumbs.ts', 'leadership.offMayBeInFlight ||', ''),
     first: 'an OFF that cannot be',
   },
   {

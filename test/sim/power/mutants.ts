@@ -6,7 +6,7 @@ export const POWER_MUTANTS: readonly Mutant[] = [
     name: 'a latched FSD is obeyed',
     edits: edit(
       'ups/battery/units.ts',
-      "return seenToCome || onBatteryAllAlong ? 'ordered' : 'latched'",
+      "return wasSetWhileConnected || stayedOnBattery ? 'ordered' : 'latched'",
       "return 'ordered'",
     ),
     first: 'a forced shutdown that was set before',
@@ -47,8 +47,8 @@ export const POWER_MUTANTS: readonly Mutant[] = [
     name: 'a blip is a power failure',
     edits: edit(
       'ups/step.ts',
-      'if (leftMs <= 0 || row.low) isTime = true',
-      'if (leftMs <= policy.debounceMs || row.low) isTime = true',
+      'if (remainingMs <= 0 || row.low) shouldBegin = true',
+      'if (remainingMs <= policy.debounceMs || row.low) shouldBegin = true',
     ),
     first: 'a short power failure of a few seconds',
   },
@@ -56,7 +56,7 @@ export const POWER_MUTANTS: readonly Mutant[] = [
     name: 'brief returns of mains reset the time on battery',
     edits: edit(
       'ups/battery/load.ts',
-      'return { ...rest, onBatteryMs: before.onBatteryMs + elapsedMs(since, now) }',
+      'return { ...rest, onBatteryMs: previous.onBatteryMs + elapsedMs(since, now) }',
       'return { ...rest, onBatteryMs: 0 * elapsedMs(since, now) }',
     ),
     first: 'a short power failure that keeps recurring',
@@ -68,14 +68,14 @@ export const POWER_MUTANTS: readonly Mutant[] = [
   },
   {
     name: 'a postponement runs into the low battery',
-    edits: edit('ups/timing/due.ts', 'Math.max(...lowMs) + ', ''),
+    edits: edit('ups/timing/due.ts', 'Math.max(...lowThresholdsMs) +', ''),
     first: 'a postponed stage is finished before',
   },
   {
     name: 'the battery budget is ignored',
     edits: edit(
       'ups/timing/due.ts',
-      'triggerDueReason(stage, battery) ?? budgetDueReason(question, index, battery)',
+      'triggerDueReason(stage, battery) ?? budgetDueReason(input, index, battery)',
       'triggerDueReason(stage, battery)',
     ),
     first: 'a long power failure that drains the battery early',
@@ -84,8 +84,8 @@ export const POWER_MUTANTS: readonly Mutant[] = [
     name: 'a node is shut down although mains returned before it was told to',
     edits: edit(
       'ups/hosts/shutdown.ts',
-      'return edit.outage.stages[host.stage]?.committedAt !== undefined || isShutdownWarranted(edit, host)',
-      'return true || isShutdownWarranted(edit, host)',
+      'return editor.outage.stages[host.stage]?.committedAt !== undefined || isShutdownWarranted(editor, host)',
+      'return true || isShutdownWarranted(editor, host)',
     ),
     first: 'a short power failure that ends before',
   },
@@ -93,8 +93,8 @@ export const POWER_MUTANTS: readonly Mutant[] = [
     name: 'a stage that was committed is not finished',
     edits: edit(
       'ups/hosts/shutdown.ts',
-      'return edit.outage.stages[host.stage]?.committedAt !== undefined || isShutdownWarranted(edit, host)',
-      'return isShutdownWarranted(edit, host)',
+      'return editor.outage.stages[host.stage]?.committedAt !== undefined || isShutdownWarranted(editor, host)',
+      'return isShutdownWarranted(editor, host)',
     ),
     first: 'a short power failure that ends right after',
   },
@@ -107,7 +107,7 @@ export const POWER_MUTANTS: readonly Mutant[] = [
     name: 'HA that stays armed defers nothing',
     edits: edit(
       'ups/hosts/shutdown.ts',
-      "if ((ha === 'refused' || ha === 'holding') && isDeferredForQuorum(edit, host, ha)) return",
+      "if ((ha === 'refused' || ha === 'holding') && isDeferredForQuorum(editor, host, ha)) return",
       "if ((ha === 'refused' || ha === 'holding') && false) return",
     ),
     first: 'HA that cannot release its',
@@ -136,8 +136,8 @@ export const POWER_MUTANTS: readonly Mutant[] = [
     name: 'a flag that a person set is cleared',
     edits: edit(
       'ups/ha/ceph-flags.ts',
-      'site.cephFlags?.includes(NOOUT_FLAG) === true',
-      'site.cephFlags === undefined',
+      'clusterStatus.cephFlags?.includes(NOOUT_FLAG) === true',
+      'clusterStatus.cephFlags === undefined',
     ),
     first: 'Ceph keeps the flag',
   },
@@ -145,8 +145,8 @@ export const POWER_MUTANTS: readonly Mutant[] = [
     name: 'ignored services are taken for released watchdogs',
     edits: edit(
       'ups/action-results.ts',
-      "haMethod === 'ignore' ? recordServicesIgnored(edit, cluster) : recordHaReleased(edit, cluster)",
-      'haMethod === undefined ? recordServicesIgnored(edit, cluster) : recordHaReleased(edit, cluster)',
+      "haMethod === 'ignore' ? recordServicesIgnored(editor, cluster) : recordHaReleased(editor, cluster)",
+      'haMethod === undefined ? recordServicesIgnored(editor, cluster) : recordHaReleased(editor, cluster)',
     ),
     first: 'HA that can only ignore',
   },
@@ -157,20 +157,20 @@ export const POWER_MUTANTS: readonly Mutant[] = [
   },
   {
     name: 'a locked guest holds up those after it',
-    edits: edit('ups/guests/stop.ts', " && now(guest)?.heldUp !== 'stop'", ''),
+    edits: edit('ups/guests/stop.ts', " && latestProgress(guest)?.heldUp !== 'stop'", ''),
     first: 'a guest that is locked',
   },
   {
     name: 'a locked guest keeps those after it down',
-    edits: edit('ups/guests/start.ts', " && edit.outage.guests[key]?.heldUp !== 'start'", ''),
+    edits: edit('ups/guests/start.ts', " && editor.outage.guests[key]?.heldUp !== 'start'", ''),
     first: 'a guest that is locked by a backup',
   },
   {
     name: 'a node counts as off once it accepts the shutdown request',
     edits: edit(
       'ups/hosts/shutdown.ts',
-      'if (isVerifiedOff(edit.state, host.host, edit.now)) return recordHostOff(edit, host)\n  const from',
-      'if (host.attempt.taken) return recordHostOff(edit, host)\n  const from',
+      'if (isVerifiedOff(editor.state, host.host, editor.now)) return recordHostOff(editor, host)\n  const from',
+      'if (host.attempt.taken) return recordHostOff(editor, host)\n  const from',
     ),
     first: 'in a power failure, a node that hangs',
   },
@@ -187,7 +187,7 @@ export const POWER_MUTANTS: readonly Mutant[] = [
     name: 'SSH is never used for the shutdown',
     edits: edit(
       'ups/hosts/shutdown.ts',
-      "ways[Math.floor(attempt.attempts / ATTEMPTS_PER_METHOD) % ways.length] ?? 'api'",
+      "methods[Math.floor(attempt.attempts / ATTEMPTS_PER_METHOD) % methods.length] ?? 'api'",
       "'api'",
     ),
     first: 'in a power failure, SSH is used',
@@ -199,14 +199,14 @@ export const POWER_MUTANTS: readonly Mutant[] = [
   },
   {
     name: 'in an emergency nodes shut down in arbitrary order',
-    edits: edit('ups/hosts/shutdown.ts', 'return (isFirst && (', 'return ((isFirst || true) && ('),
+    edits: edit('ups/hosts/shutdown.ts', '(areEarlierHostsDone && (', '((areEarlierHostsDone || true) && ('),
     first: 'a forced shutdown that is',
   },
   {
     name: 'shed guests stay down',
     edits: edit(
       'ups/guests/start.ts',
-      "return part?.step === 'running' ? edit.outage.returningAt : undefined",
+      "return hostProgress?.step === 'running' ? editor.outage.returningAt : undefined",
       'return undefined',
     ),
     first: 'guests with a tag',
@@ -224,8 +224,8 @@ export const POWER_MUTANTS: readonly Mutant[] = [
     name: 'mains counts as stable immediately',
     edits: edit(
       'ups/restore.ts',
-      'const leftMs = policy.stableMs - elapsedMs(outage.mainsBackAt, now)',
-      'const leftMs = 0 * elapsedMs(outage.mainsBackAt, now)',
+      'const remainingMs = policy.stableMs - elapsedMs(outage.mainsBackAt, now)',
+      'const remainingMs = 0 * elapsedMs(outage.mainsBackAt, now)',
     ),
     first: 'a short power failure that keeps recurring',
   },
@@ -275,12 +275,16 @@ export const POWER_MUTANTS: readonly Mutant[] = [
   },
   {
     name: 'running guests are not recorded before quorum is lost',
-    edits: edit('ups/hosts/shutdown.ts', '  recordClusterGuests(edit, host.cluster)\n', ''),
+    edits: edit('ups/hosts/shutdown.ts', '  recordClusterGuests(editor, host.cluster)\n', ''),
     first: 'in a power failure, the guests of a node that lost quorum are',
   },
   {
     name: 'a host that waits for its outlet counts as late',
-    edits: edit('ups/hosts/start.ts', '  if (!isNoted) edit.setHost(host, { startMethodSince: edit.now })\n', ''),
+    edits: edit(
+      'ups/hosts/start.ts',
+      '  if (!wasRecentlyWritten) editor.setHost(host, { startMethodSince: editor.now })\n',
+      '',
+    ),
     first: 'in a power failure, hosts that start by their outlet',
   },
   {
@@ -292,21 +296,21 @@ export const POWER_MUTANTS: readonly Mutant[] = [
     name: 'a repeated wake-on-LAN packet ignores the other hosts’ turns',
     edits: edit(
       'ups/hosts/start.ts',
-      'const waitMs = msUntilHostMayStart(edit, host)',
-      'const waitMs = host.attempt.attempts > 0 ? 0 : msUntilHostMayStart(edit, host)',
+      'const waitMs = msUntilHostMayStart(editor, host)',
+      'const waitMs = host.attempt.attempts > 0 ? 0 : msUntilHostMayStart(editor, host)',
     ),
     first: 'the restart after a power failure staggers',
   },
   {
     name: 'a host that boots slowly takes another host’s turn',
-    edits: edit('ups/hosts/start.ts', '    own.sort((a, b) => a.attempt.attempts - b.attempt.attempts)\n', ''),
+    edits: edit('ups/hosts/start.ts', '    stageHosts.sort((a, b) => a.attempt.attempts - b.attempt.attempts)\n', ''),
     first: 'the restart after a power failure wakes',
   },
   {
     name: 'a full UPS is loaded further',
     edits: edit(
       'ups/hosts/start-pacing.ts',
-      '> MAX_UPS_LOAD_PERCENT ? RECHECK_MS : 0',
+      '> MAX_UPS_LOAD_PERCENT ? LOAD_RECHECK_MS : 0',
       '> MAX_UPS_LOAD_PERCENT ? 0 : 0',
     ),
     first: 'the restart after a power failure boots',
@@ -315,7 +319,11 @@ export const POWER_MUTANTS: readonly Mutant[] = [
     name: 'starting a host that is off waits as long as another power cut',
     edits: [
       ...edit('guards/power.ts', "if (isStart || purpose === 'operator'", "if (purpose === 'operator'"),
-      ...edit('ups/hosts/start-pacing.ts', 'isOff || ended === undefined ? 0', 'ended === undefined ? 0'),
+      ...edit(
+        'ups/hosts/start-pacing.ts',
+        'isOff || lastCycleEndedAt === undefined ? 0',
+        'lastCycleEndedAt === undefined ? 0',
+      ),
     ],
     first: 'the restart after a power failure by outlets',
   },
@@ -329,7 +337,7 @@ export const POWER_MUTANTS: readonly Mutant[] = [
     edits: [
       ...edit(
         'ups/hosts/start.ts',
-        'return mayStart(edit, host.hostPlan) ? msUntilUpsesHaveCapacity',
+        'return mayStart(editor, host.hostPlan) ? msUntilUpsesHaveCapacity',
         'return true ? msUntilUpsesHaveCapacity',
       ),
       ...edit('actions/holds.ts', 'battery: [hostOnBatteryRule]', 'battery: []'),
@@ -338,7 +346,11 @@ export const POWER_MUTANTS: readonly Mutant[] = [
   },
   {
     name: 'the firmware has no time to boot before a blind cut',
-    edits: edit('ups/hosts/start.ts', 'if (next !== undefined && isSeenOff) return', 'if (next !== undefined) return'),
+    edits: edit(
+      'ups/hosts/start.ts',
+      'if (nextMethod !== undefined && isSeenOff) return',
+      'if (nextMethod !== undefined) return',
+    ),
     first: 'the restart after a power failure waits one',
   },
 ]

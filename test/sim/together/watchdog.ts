@@ -43,7 +43,7 @@ export class Watchdog {
     this.replace(Endpoint.prototype, 'callText', function (this: Endpoint, request, options) {
       return wiresOf(this).call(this.name, request, options)
     })
-    this.replace(UpsPoller.prototype, 'look', function (this: object) {
+    this.replace(UpsPoller.prototype, 'inspect', function (this: object) {
       return wiresOf(this).readUps()
     })
     this.replace(icmp, 'create', async () => this.#wires.icmp())

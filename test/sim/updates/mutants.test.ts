@@ -7,17 +7,17 @@ import { UpdateNight } from './update-night.ts'
 const MUTANTS: readonly (Mutant & { readonly first: string })[] = [
   {
     name: 'the cluster is checked only before a host is begun',
-    edits: edit('updates/step.ts', 'clusterBlockers(edit.draft.state, context, edit.draft.now)', '[]'),
+    edits: edit('updates/step.ts', 'clusterBlockers(editor.draft.state, context, editor.draft.now)', '[]'),
     first: 'a backup that begins late',
   },
   {
     name: 'guests are not counted again before the reboot',
-    edits: edit('updates/steps/reboot.ts', '!isDrained(edit, context)', 'false'),
+    edits: edit('updates/steps/reboot.ts', '!isDrained(editor, context)', 'false'),
     first: 'a guest that arrives',
   },
   {
     name: 'the boot id is not compared',
-    edits: edit('updates/steps/reboot.ts', 'inspected.facts.bootId === expected.bootId', 'false'),
+    edits: edit('updates/steps/reboot.ts', 'inspected.facts.bootId === rebootProgress.bootId', 'false'),
     first: 'a reboot that is swallowed',
   },
   {
@@ -32,7 +32,7 @@ const MUTANTS: readonly (Mutant & { readonly first: string })[] = [
   },
   {
     name: 'a power failure does not wait for dpkg',
-    edits: edit('ups/hosts/shutdown.ts', 'if (isWaitingForUpgrade(edit, host)) return', ''),
+    edits: edit('ups/hosts/shutdown.ts', 'if (isWaitingForUpgrade(editor, host)) return', ''),
     first: 'a power failure lets dpkg finish',
   },
   {
