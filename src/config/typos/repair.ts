@@ -94,7 +94,8 @@ function* likelyEdits(lines: readonly string[], errorLine: number): Generator<Ed
 }
 
 /** Matches the messages caused by a misplaced or merged line, as opposed to a bad value. */
-const STRUCTURE_ERROR_PATTERN = /is not a known key|is given twice|is required|a (?:list|map)\b/
+const STRUCTURE_ERROR_PATTERN =
+  /is not a known key|appears twice|the probe .+ is listed twice|is listed twice for |` is required|a (?:list|map)\b/
 const MAX_CANDIDATE_LINES = 8
 
 /**

@@ -14,6 +14,8 @@ test.each([
 
 test.each([
   ['pve1 is offline', 'pve1 was offline'],
+  ['Ceph reports a warning in cluster main', 'Ceph reported a warning in cluster main'],
+  ['Ceph reports an error in cluster main', 'Ceph reported an error in cluster main'],
   ['Votes are missing', 'Votes were missing'],
   ['web (100) is down but should be running', 'web (100) was down'],
   ['Guests did not start when pve1 booted', 'Guests did not start when pve1 booted'],

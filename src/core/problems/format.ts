@@ -48,6 +48,8 @@ export function wrapCommandsInBackticks(text: string): string {
 const PAST_TENSE_FORMS: Readonly<Record<string, string>> = {
   'will lose quorum if one more vote is lost': 'had no vote to spare',
   'is down but should be running': 'was down',
+  'reports a warning': 'reported a warning',
+  'reports an error': 'reported an error',
   is: 'was',
   are: 'were',
   has: 'had',
