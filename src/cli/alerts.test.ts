@@ -160,7 +160,11 @@ describe('alerts', () => {
       ['drill'],
       ['replay', '--all'],
     ]) {
-      expect(await ask(...args)).toEqual({ code: 69, out: '', err: 'Alerting is not running in this watchdog.\n' })
+      expect(await ask(...args)).toEqual({
+        code: 69,
+        out: '',
+        err: 'Alerting is not running on this watchdog instance.\n',
+      })
     }
   })
 })

@@ -51,7 +51,7 @@ test('a hung VM is reset once after its timeout, and the budget is persisted fir
   await site.pass(4)
   expect(site.calls(/reset$/)).toMatchObject([{ path: '/nodes/pve1/qemu/100/status/reset', status: 200 }])
   expect(site.counts()).toEqual({ watchdog: 0, probable: 0, recovery: 1 })
-  expect(site.messages('guest-recovering')).toEqual([expect.stringContaining('1 reset in 24 hours')])
+  expect(site.messages('guest-recovering')).toEqual([expect.stringContaining('reset number 1 in the last 24 hours')])
 })
 
 test.for<[string, string, Happening]>([

@@ -107,7 +107,7 @@ describe('connecting a cluster', () => {
       ...AS_ROOT,
       ['Discord webhook', ENTER],
       ['Another channel', ENTER],
-      ['heartbeat', ENTER],
+      ['Heartbeat ping URL', ENTER],
       ['What else', ENTER],
       ['Choose a password', ENTER],
       WRITE,
@@ -215,7 +215,7 @@ describe('a second run', () => {
     site.access.roles.set('ProxmoxWatchdogGuests', ['VM.Audit', 'VM.Snapshot'])
     await site.setup('proxmox', site.asRoot())
     expect(role()).toEqual(expect.arrayContaining(['VM.GuestAgent.Audit', 'VM.Snapshot']))
-    await site.setup('proxmox', site.asRoot(), [['needs VM.Snapshot on /vms', ENTER]])
+    await site.setup('proxmox', site.asRoot(), [['does not need VM.Snapshot on /vms', ENTER]])
     expect(role()).toContain('VM.Snapshot')
     await site.setup('proxmox', { passwordFile: site.asRoot().passwordFile, revokePrivileges: true })
     expect(role()).not.toContain('VM.Snapshot')

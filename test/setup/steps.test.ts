@@ -45,8 +45,8 @@ describe('setup notifications', () => {
       ['Did it arrive', false],
       ['Discord webhook', webhook],
       ['Did it arrive', true],
-      ['heartbeat', pings + check.uuid.replace('0', 'f')],
-      ['heartbeat', pings + check.uuid],
+      ['Heartbeat ping URL', pings + check.uuid.replace('0', 'f')],
+      ['Heartbeat ping URL', pings + check.uuid],
       WRITE,
     ])
     expect(exit).toBe('ok')
