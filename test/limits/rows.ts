@@ -412,7 +412,7 @@ export const ROWS: Readonly<Record<string, Row>> = {
     tests: ['test/limits/files.test.ts > one entry too many in %s is refused with the list and its limit'],
   },
   'refused logins in a row at a BMC or a TPAP device': {
-    constants: ['LOGINS_BEFORE_BACKOFF', 'FIRST_PAUSE_MS', 'MAX_PAUSE_MS'].map(
+    constants: ['LOGINS_BEFORE_BACKOFF', 'INITIAL_BACKOFF_MS', 'MAX_BACKOFF_MS'].map(
       (name) => `src/drivers/power/login-backoff.ts ${name}`,
     ),
     tests: [

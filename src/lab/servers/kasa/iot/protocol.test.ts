@@ -10,7 +10,7 @@ import {
   SYSINFO_REQUEST,
   startTestLab,
   violationCodes,
-} from '../test-helpers.ts'
+} from '../test-bench.ts'
 
 afterEach(cleanUp)
 

@@ -1,7 +1,6 @@
 import { setTimeout } from 'node:timers/promises'
 import { afterEach, describe, expect, test } from 'vitest'
 import { SETUP_CREDENTIALS } from '../../index.ts'
-import { post } from '../test-client.ts'
 import {
   cleanUp,
   connectTestKlapClient,
@@ -11,7 +10,8 @@ import {
   SYSINFO_REQUEST,
   startTestLab,
   violationCodes,
-} from '../test-helpers.ts'
+} from '../test-bench.ts'
+import { post } from '../test-client.ts'
 
 afterEach(cleanUp)
 

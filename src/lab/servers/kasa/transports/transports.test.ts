@@ -1,7 +1,6 @@
 import { once } from 'node:events'
 import { afterEach, describe, expect, test } from 'vitest'
 import type { MalformedResponseKind } from '../faults.ts'
-import { post } from '../test-client.ts'
 import {
   cleanUp,
   connectTestKlapClient,
@@ -15,7 +14,8 @@ import {
   SYSINFO_REQUEST,
   startTestLab,
   violationCodes,
-} from '../test-helpers.ts'
+} from '../test-bench.ts'
+import { post } from '../test-client.ts'
 
 afterEach(cleanUp)
 
